@@ -396,7 +396,7 @@ impl Bench {
             let ms = began.elapsed().as_secs_f64() * 1000.0;
             assert_eq!(claim.jobs.len(), 10);
             all[i % 3].push(ms);
-            last = last.max(claim.last_due.less(Duration::from_secs(2)));
+            last = last.max(claim.last_due.earlier_by(Duration::from_secs(2)));
             let claims: Vec<_> = claim.jobs.iter().map(|j| (j.id.clone(), j.token.clone())).collect();
             self.queue.done(session, &claims).await.unwrap();
             if i % 3 == 2 {

@@ -40,8 +40,8 @@ impl Handler for Greeter {
                 println!("job {} (attempt {}): hello, {name}", job.id, job.attempt.unwrap_or(1));
                 Ok(())
             }
-            // A failed attempt: tried again later, and given up after the fifth.
-            other => Err(HandlerError::new(format!("no such job type here: {other}"))),
+            // The job stays in the queue for a worker that knows its type.
+            other => Err(HandlerError::unknown_type(format!("no such job type here: {other}"))),
         }
     }
 }

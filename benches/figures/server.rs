@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use pgwake::config::{Sampling, Thresholds};
 use pgwake::demo::{Options, Server};
 use pgwake::postgres::{self, Conninfo};
 use pgwake::sampler::{Sampler, Setup};
@@ -198,11 +197,8 @@ async fn fast_pass(conninfo: &str, db: &tokio_postgres::Client, rows: u64) {
 async fn measured(conninfo: &str, db: &tokio_postgres::Client, what: &str) {
     let options = postgres::Options { conninfo: Some(conninfo.to_owned()), ..postgres::Options::default() };
     let setup = Setup {
-        conninfo: Conninfo::resolve(&options, &|_| None).unwrap(),
         profiles: vec![pgwake::queue::profile::Profile::find("jobs").unwrap()],
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
+        ..Setup::new(Conninfo::resolve(&options, &|_| None).unwrap())
     };
     let mut sampler = Sampler::connect(setup).await.unwrap();
     for _ in 0..5 {

@@ -35,16 +35,19 @@ async function work(connectionString) {
   lost.catch(() => wake());
   db.on("notification", () => wake());
   await db.connect();
-  await db.query("listen pgwake_work"); // first, so that no job is committed unnoticed between the scan and this
-  while (!stopped) {
-    const woken = new Promise((resolve) => (wake = resolve));
-    await drain(db);
-    const fallback = new AbortController(); // after 30 s it looks without a wake-up
-    await Promise.race([woken, lost, sleep(30_000, null, { signal: fallback.signal }).catch(() => {})]);
-    fallback.abort();
-    if (!stopped) await sleep(100 + 200 * Math.random()); // one scan answers several wake-ups
+  try {
+    await db.query("listen pgwake_work"); // first, so that no job is committed unnoticed between the scan and this
+    while (!stopped) {
+      const woken = new Promise((resolve) => (wake = resolve));
+      await drain(db);
+      const fallback = new AbortController(); // after 30 s it looks without a wake-up
+      await Promise.race([woken, lost, sleep(30_000, null, { signal: fallback.signal }).catch(() => {})]);
+      fallback.abort();
+      if (!stopped) await sleep(100 + 200 * Math.random()); // one scan answers several wake-ups
+    }
+  } finally {
+    await db.end().catch(() => {}); // also after an error, or each attempt would leave a connection behind
   }
-  await db.end();
 }
 
 process.on("SIGTERM", () => ((stopped = true), wake()));

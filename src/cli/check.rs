@@ -8,6 +8,7 @@ use tokio::time::timeout;
 use super::status::Watched;
 use super::{Connect, Failure, Outcome, print, sampler_setup};
 use crate::diagnosis::check::{Ranges, check, line, parse_range};
+use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range};
 use crate::text::parse_time;
 
@@ -43,7 +44,14 @@ pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
 }
 
 async fn check_queues(connect: &Connect, args: &CheckArgs) -> Result<(Level, String), Failure> {
-    let watched = Watched::new(connect, sampler_setup(connect, args.conninfo.clone())?).await?;
+    let mut setup = sampler_setup(connect, args.conninfo.clone())?;
+    // Counting mustn't stop before the limit of a count.
+    let ranges = args.warning.iter().chain(&args.critical);
+    let counts = ranges.filter(|(name, _)| Figure::find(name).is_some_and(|f| f.unit == Unit::Count));
+    for limit in counts.flat_map(|(_, range)| [range.start, range.end]).filter(|limit| limit.is_finite()) {
+        setup.sampling.cap = setup.sampling.cap.max(limit.min(1e9) as i64 + 1);
+    }
+    let watched = Watched::new(connect, setup).await?;
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
     Ok(check(&watched.samples, &watched.boards, &ranges))
 }

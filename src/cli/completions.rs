@@ -3,7 +3,7 @@
 use clap::{Args, Command, CommandFactory};
 use clap_complete::{Shell, generate};
 
-use super::{Cli, Failure, Outcome, print};
+use super::{Cli, Outcome, print};
 use crate::model::VERSION;
 
 #[derive(Debug, Args)]
@@ -16,7 +16,7 @@ pub(super) fn run(args: &CompletionsArgs) -> Outcome {
     let mut command = plain_command();
     let mut out = Vec::new();
     generate(args.shell, &mut command, "pgwake", &mut out);
-    print(&String::from_utf8(out).map_err(Failure::failed)?)
+    print(&String::from_utf8(out)?)
 }
 
 /// The arguments without two that break the scripts: zsh takes a connection string before the command for the command

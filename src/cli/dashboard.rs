@@ -117,7 +117,7 @@ fn why_read_only(args: &DashboardArgs, settings: &Settings, target: Option<&Targ
     if let Some(target) = target.filter(|t| t.read_only) {
         return Some(super::read_only_target(target));
     }
-    settings.read_only.then(|| "read_only in the configuration file".to_owned())
+    settings.read_only.then(|| super::READ_ONLY.to_owned())
 }
 
 pub(super) fn run_dashboard(
@@ -157,8 +157,7 @@ pub(super) fn run_dashboard(
             network_runtime.block_on(run_network(network, connected, sink, received, (left, pauses)));
             drop(network_runtime);
             let _ = done.send(());
-        })
-        .map_err(Failure::failed)?;
+        })?;
     // After a panic of the screen, the network side must still end gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
         Ok::<_, Failure>(runtime()?.block_on(screen::run(setup, feed, intents, options)))
@@ -175,7 +174,7 @@ pub(super) fn run_dashboard(
 }
 
 async fn connect(setup: &sampler::Setup, sink: &Arc<dyn Sink>) -> Result<(Sampler, Listener), Failure> {
-    let sampler = Sampler::connect(setup.clone()).await.map_err(Failure::failed)?;
+    let sampler = Sampler::connect(setup.clone()).await?;
     let channels = crate::queue::channels(sampler.queues());
     let config = ListenConfig::new(setup.conninfo.clone(), channels).map_err(Failure::failed)?;
     Ok((sampler, Listener::start(config, sink.clone())))

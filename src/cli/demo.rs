@@ -17,7 +17,6 @@ use crate::demo::{Demo, DemoOptions, Options};
 use crate::diagnosis::Boards;
 use crate::export;
 use crate::model::{Fault, Guide, Lesson, Moments};
-use crate::postgres::Conninfo;
 use crate::sampler::{self, Feed, Sampler};
 use crate::tui::state::{self, steps::Steps};
 use crate::worker::Practice;
@@ -72,16 +71,6 @@ fn server_options(args: &DemoArgs) -> Options {
     Options { pg_bin: args.pg_bin.clone(), ..Options::default() }
 }
 
-fn sampler_setup(conninfo: Conninfo) -> sampler::Setup {
-    sampler::Setup {
-        conninfo,
-        profiles: Vec::new(),
-        sampling: config::Sampling::default(),
-        thresholds: config::Thresholds::default(),
-        read_only: None,
-    }
-}
-
 fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     let start = Instant::now();
     crate::tui::terminal::Guard::check().map_err(|e| Failure::usage(ScreenError::NoTerminal(e)))?;
@@ -106,7 +95,7 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     let screen = settings::screen_options(&found, &args.appearance, start);
     crate::sampler::log_note(feed.as_ref(), &format!("to look inside, run: {}", demo.psql_hint()));
     let network = Network {
-        sampler: sampler_setup(demo.conninfo().clone()),
+        sampler: sampler::Setup::new(demo.conninfo().clone()),
         handler: Some(Practice::Simulate { pace: 100 }.into()),
         worker: config::WorkerSettings { fallback, ..config::WorkerSettings::default() },
         demo: Some(demo),
@@ -125,7 +114,7 @@ struct DemoThread {
 impl DemoThread {
     fn start(options: DemoOptions, lesson: Option<Lesson>) -> Result<(Arc<Demo>, Self), Failure> {
         let runtime = runtime()?;
-        let demo = Arc::new(runtime.block_on(Demo::start(options)).map_err(Failure::failed)?);
+        let demo = Arc::new(runtime.block_on(Demo::start(options))?);
         let (stop, mut stopped) = watch::channel(false);
         let (done, ended) = std_mpsc::channel();
         let used = demo.clone();
@@ -144,7 +133,7 @@ impl DemoThread {
             }
         };
         let thread = std::thread::Builder::new().name("demo".to_owned());
-        thread.spawn(move || done.send(runtime.block_on(run))).map_err(Failure::failed)?;
+        thread.spawn(move || done.send(runtime.block_on(run)))?;
         Ok((demo, Self { stop, ended }))
     }
 
@@ -158,7 +147,7 @@ impl DemoThread {
 async fn headless(args: &DemoArgs) -> Outcome {
     let rate = if args.lesson.is_some() { 0.0 } else { args.rate };
     let options = DemoOptions { server: server_options(args), rate, ..DemoOptions::default() };
-    let demo = Demo::start(options).await.map_err(Failure::failed)?;
+    let demo = Demo::start(options).await?;
     let outcome = match args.lesson {
         Some(lesson) => demo.teach(lesson).await.map_err(Failure::failed).map(|(guide, moments)| {
             let text = lesson_text(&guide, moments);
@@ -194,14 +183,13 @@ fn lesson_text(guide: &Guide, moments: Vec<Moments>) -> String {
 
 /// Watches the demo for this long, and returns the final sample as JSON.
 async fn sample_for(demo: &Demo, time: Duration) -> Result<String, Failure> {
-    let mut ends = QuitSignals::new().map_err(Failure::failed)?;
-    let mut sampler =
-        Sampler::connect(sampler_setup(demo.conninfo().clone())).await.map_err(Failure::failed)?;
+    let mut ends = QuitSignals::new()?;
+    let mut sampler = Sampler::connect(sampler::Setup::new(demo.conninfo().clone())).await?;
     let end = tokio::time::Instant::now() + time;
     let settings = Settings::default();
     let mut boards = Boards::new(settings.thresholds, settings.worker.fallback.as_secs_f64());
     loop {
-        let samples = sampler.sample().await.map_err(Failure::failed)?;
+        let samples = sampler.sample().await?;
         samples.iter().for_each(|sample| drop(boards.observe(sample, None)));
         if tokio::time::Instant::now() >= end {
             return Ok(format!("{:#}\n", export::status(sampler.server(), &samples, &boards)));

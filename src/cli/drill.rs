@@ -53,11 +53,11 @@ pub(super) fn run(connect: &Connect, args: DrillArgs) -> Outcome {
         }
     };
     block_on(async {
-        let mut ends = QuitSignals::new().map_err(Failure::failed)?;
+        let mut ends = QuitSignals::new()?;
         let server = Options { pg_bin: args.pg_bin.clone(), ..Options::default() };
         let options = DrillOptions { server, ..DrillOptions::default() };
         let reports = tokio::select! {
-            reports = drill::run(&chosen, &options, each) => reports.map_err(Failure::failed)?,
+            reports = drill::run(&chosen, &options, each) => reports?,
             name = ends.next() => return Err(Failure::failed(format!("stopped by {name}"))),
         };
         summarize(&reports, json)
@@ -76,7 +76,7 @@ fn summarize(reports: &[Report], json: bool) -> Outcome {
     if json {
         let held = broken.is_empty();
         let whole = Summary { held, run, recovery_p95_s: p95, recovery_limit_s: limit, drills: reports };
-        let text = serde_json::to_string_pretty(&whole).map_err(Failure::failed)?;
+        let text = serde_json::to_string_pretty(&whole)?;
         print(&format!("{text}\n"))?;
     } else {
         let held = reports.iter().filter(|r| r.held()).count();
@@ -126,18 +126,18 @@ fn labelled(what: &str, text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn report(outcome: drill::Outcome, recovery_s: f64) -> Report {
-        Report { name: "poison", outcome, recoveries_s: vec![recovery_s], ..Report::default() }
+    fn report(broken: &[&str], recovery_s: f64) -> Report {
+        let broken = broken.iter().map(|part| (*part).to_owned()).collect();
+        Report { name: "poison", broken, recoveries_s: vec![recovery_s], ..Report::default() }
     }
 
     #[test]
     fn a_broken_promise_and_a_late_recovery_are_failures() {
-        use drill::Outcome::{Broken, Held};
         for json in [false, true] {
-            assert!(summarize(&[report(Held, 1.0)], json).is_ok());
+            assert!(summarize(&[report(&[], 1.0)], json).is_ok());
             for (reports, word) in [
-                (vec![report(Held, 1.0), report(Broken, 1.0)], "broken: poison"),
-                (vec![report(Held, 61.0)], "broken: the recovery time"),
+                (vec![report(&[], 1.0), report(&["a job ran twice"], 1.0)], "broken: poison"),
+                (vec![report(&[], 61.0)], "broken: the recovery time"),
             ] {
                 let failure = summarize(&reports, json).unwrap_err();
                 assert_eq!(failure.code, 1);

@@ -34,6 +34,8 @@ pub struct EnqueueArgs {
 
 /// Jobs per transaction, which sends one wake-up.
 const BATCH: usize = 1000;
+/// A transaction with more bytes of payload ends earlier, so that it doesn't take too long on a slow link.
+const BATCH_BYTES: usize = 1 << 20;
 
 pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
     let conninfo = resolve_writable_conninfo(connect, None)?;
@@ -47,7 +49,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
     if !from_stdin {
         check_json(&args.payload).map_err(|e| Failure::usage(format!("PAYLOAD: {e}")))?;
     }
-    let session = Session::connect(&conninfo, Purpose::Command).await.map_err(Failure::failed)?;
+    let session = Session::connect(&conninfo, Purpose::Command).await?;
     let queue = choose_queue(open_queues(&conninfo, &session, &profiles).await?)?;
     let name = queue.name();
     if args.key.is_some() && !queue.has_key() {
@@ -57,7 +59,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
     }
     let run_at = match args.after.map(chrono::TimeDelta::from_std).transpose().map_err(Failure::usage)? {
         // The server's clock decides when the job is due.
-        Some(after) => Some(queue::server_now(&session).await.map_err(Failure::failed)? + after),
+        Some(after) => Some(queue::server_now(&session).await? + after),
         None => None,
     };
     let job = |payload: String| NewJob {
@@ -71,7 +73,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
         return enqueue_lines(&queue, &session, job).await;
     }
     let added = add(&queue, &session, &[job(args.payload.clone())]).await;
-    let ids = added.map_err(|e| Failure::failed(format!("queue {name}: {e}; nothing was added")))?;
+    let ids = added.map_err(|e| Failure::failed(format!("queue {name}: {e}; {}", e.outcome("added"))))?;
     // Scripts get the id alone.
     let id = ids.concat();
     let is_terminal = std::io::stdout().is_terminal();
@@ -106,7 +108,7 @@ fn choose_queue(mut queues: Vec<Queue>) -> Result<Queue, Failure> {
 async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) -> NewJob) -> Outcome {
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     let (mut batch, mut added, mut number) = (Vec::with_capacity(BATCH), 0, 0_u64);
-    let mut first_of_batch = 1_u64;
+    let (mut first_of_batch, mut bytes) = (1_u64, 0);
     loop {
         let line = lines.next_line().await.map_err(|e| {
             Failure::failed(format!(
@@ -121,18 +123,21 @@ async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) ->
                     "standard input, line {number}: {e}; {added} jobs from earlier lines were added"
                 ))
             })?;
+            bytes += line.len();
             batch.push(job(line));
         }
-        if batch.len() == BATCH || (end && !batch.is_empty()) {
+        if batch.len() == BATCH || bytes >= BATCH_BYTES || (end && !batch.is_empty()) {
             let ids = add(queue, session, &batch).await.map_err(|e| {
                 Failure::failed(format!(
-                    "queue {}, lines {first_of_batch} to {number} of standard input: {e}; none of these jobs was \
-                     added, {added} from earlier lines were",
-                    queue.name()
+                    "queue {}, lines {first_of_batch} to {number} of standard input: {e}; {}; {added} jobs from earlier \
+                     lines were added",
+                    queue.name(),
+                    e.outcome("added")
                 ))
             })?;
             added += ids.len();
             batch.clear();
+            bytes = 0;
             first_of_batch = number + 1;
         }
         if end {

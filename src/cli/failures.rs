@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::settings::same_queue;
-use super::{Connect, Failure, Outcome, print, sampler_setup};
+use super::{Connect, Outcome, print, sampler_setup};
 use crate::diagnosis::why::describe_cause;
 use crate::model::Backlog;
 use crate::sampler::SlowSampler;
@@ -23,7 +23,7 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
     let setup = sampler_setup(connect, args.conninfo)?;
     let settings = setup.conninfo.settings().to_vec();
     let mut sampler = SlowSampler::new(setup);
-    let backlogs = sampler.pass().await.map_err(Failure::failed)?;
+    let backlogs = sampler.pass().await?;
     if args.json {
         let all: Vec<_> = backlogs
             .iter()

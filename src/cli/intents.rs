@@ -11,9 +11,10 @@ use tokio::task::JoinHandle;
 use super::handler::JobHandler;
 use super::screen::PauseRequest;
 use crate::demo::Demo;
-use crate::model::{ActionEvent, Event, Guide, Intent, Sink, WorkerEvent};
+use crate::model::{ActionEvent, Ended, Event, Guide, Intent, Preview, Sink, WorkerEvent};
 use crate::operations::{Operator, Stopper};
 use crate::postgres::Listener;
+use crate::queue::QueueError;
 use crate::worker::{self, Stop};
 
 pub(super) struct IntentRunner {
@@ -81,7 +82,13 @@ impl IntentRunner {
             stop_current.stop_for_good();
         };
         let run_actions = async {
-            while let Some(intent) = next_action.recv().await {
+            loop {
+                let intent = tokio::select! {
+                    biased;
+                    intent = next_action.recv() => intent,
+                    never = operator.stay_connected() => match never {},
+                };
+                let Some(intent) = intent else { break };
                 carry_out(&mut operator, &worker, demo.as_ref(), intent).await;
             }
         };
@@ -161,14 +168,26 @@ async fn carry_out(
 ) {
     let sink = worker.sink.as_ref();
     match &intent {
-        Intent::Preview(operation) => match operator.preview(operation).await {
-            Ok(preview) => sink.emit(Event::Action(ActionEvent::Preview(Box::new(preview)))),
-            Err(e) => refuse(sink, "do that", &e.to_string()),
-        },
-        Intent::Run(preview) => match operator.run(preview).await {
-            Ok(ended) => sink.emit(Event::Action(ActionEvent::Ended(ended))),
-            Err(e) => refuse(sink, "do that", &e.to_string()),
-        },
+        // Errors name their operation, because another popup may have been opened since.
+        Intent::Preview(operation) => {
+            let preview = operator.preview(operation).await.unwrap_or_else(|e| Preview {
+                refusal: Some(e.to_string()),
+                ..Preview::new(operation.clone(), "", "")
+            });
+            sink.emit(Event::Action(ActionEvent::Preview(Box::new(preview))));
+        }
+        Intent::Run(preview) => {
+            let ended = operator.run(preview).await.unwrap_or_else(|e| Ended {
+                queue: String::new(),
+                target: preview.target.clone(),
+                ok: false,
+                text: match &e {
+                    QueueError::Pg(e) => format!("{}: {e}", e.outcome("changed")),
+                    _ => format!("nothing was changed: {e}"),
+                },
+            });
+            sink.emit(Event::Action(ActionEvent::Ended(ended)));
+        }
         Intent::Worker { on: true } => worker.start().await,
         Intent::Worker { on: false } => {
             worker.stop().await;
@@ -177,7 +196,7 @@ async fn carry_out(
             let Some(demo) = demo else { return };
             let outcome = match lesson {
                 Some(lesson) => demo.teach(*lesson).await.map(drop),
-                None => demo.end_lesson().await,
+                None => demo.end_lesson().await.map(drop),
             };
             if let Err(e) = outcome {
                 refuse(sink, "run the lesson", &e.to_string());

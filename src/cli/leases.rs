@@ -16,7 +16,7 @@ pub struct LeasesArgs {
 
 pub(super) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
     let mut sampler = connect_sampler(sampler_setup(connect, args.conninfo)?).await?;
-    let samples = sampler.sample().await.map_err(Failure::failed)?;
+    let samples = sampler.sample().await?;
     let unknown: Vec<String> = samples
         .iter()
         .filter_map(|s| s.leases.trouble().map(|t| format!("can't read the leases of {}: {t}", s.queue)))

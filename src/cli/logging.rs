@@ -3,19 +3,12 @@
 use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, Write};
-use std::str::FromStr;
-use std::sync::Mutex;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::Duration;
 
-use tracing_subscriber::filter::Targets;
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{Layer, fmt};
-
 use crate::config::{open_private_log, state_file};
 use crate::model::BUILD;
-use crate::text::without_secrets;
+use crate::text::{clean, without_secrets};
 
 /// Writes a line to standard error. If that fails, nobody could read the error, so it's ignored.
 pub(super) fn print_err(line: impl Display) {
@@ -59,32 +52,32 @@ impl Writer {
     }
 }
 
-/// The log file. `tracing` calls `write` once for each line.
-struct Log(File);
+struct LogFile(File);
 
-impl Write for Log {
-    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.0.write_all(without_secrets(&String::from_utf8_lossy(line)).as_bytes())?;
-        Ok(line.len())
+impl log::Log for LogFile {
+    fn enabled(&self, metadata: &log::Metadata<'_>) -> bool {
+        metadata.target().starts_with("pgwake")
     }
 
-    fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
+    fn log(&self, record: &log::Record<'_>) {
+        if self.enabled(record.metadata()) {
+            let now = chrono::Utc::now().format("%Y-%m-%dT%H:%M:%S%.6fZ");
+            let text = clean(&without_secrets(&record.args().to_string()));
+            let line = format!("{now} {:5} {}: {text}\n", record.level(), record.target());
+            let _ = (&self.0).write_all(line.as_bytes());
+        }
     }
+
+    fn flush(&self) {}
 }
 
-/// Starts logging to `pgwake.log` in the state folder if `PGWAKE_LOG` or `RUST_LOG` is set, for instance to `debug`.
-/// There is no log on the terminal, because it would spoil the screen.
+/// Starts logging to `pgwake.log` in the state folder if `PGWAKE_LOG` is set, for instance to `debug`. Log lines on the
+/// terminal would spoil the screen.
 pub(super) fn start() {
-    let Some(filter) = ["PGWAKE_LOG", "RUST_LOG"]
-        .into_iter()
-        .find_map(|name| std::env::var(name).ok())
-        .and_then(|text| Targets::from_str(&text).ok())
-    else {
-        return;
-    };
+    let Some(level) = std::env::var("PGWAKE_LOG").ok().and_then(|level| level.parse().ok()) else { return };
     let Some(Ok(file)) = state_file("pgwake.log").map(|path| open_private_log(&path)) else { return };
-    let layer = fmt::layer().with_ansi(false).with_writer(Mutex::new(Log(file))).with_filter(filter);
-    let _ = tracing_subscriber::registry().with(layer).try_init();
-    tracing::info!(version = BUILD, "started");
+    if log::set_boxed_logger(Box::new(LogFile(file))).is_ok() {
+        log::set_max_level(level);
+        log::info!("started, version {BUILD}");
+    }
 }

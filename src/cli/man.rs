@@ -65,7 +65,7 @@ fn page(command: clap::Command) -> Result<Page, Failure> {
     let name = command.get_display_name().unwrap_or_else(|| command.get_name()).to_owned();
     let man = clap_mangen::Man::new(command).source(format!("pgwake {VERSION}")).manual("pgwake");
     let mut text = Vec::new();
-    man.render(&mut text).map_err(Failure::failed)?;
+    man.render(&mut text)?;
     // Other characters become roff escapes, because programs that show manual pages guess the encoding.
     let one = |c: char| if c.is_ascii() { c.to_string() } else { format!("\\[u{:04X}]", u32::from(c)) };
     Ok((name, String::from_utf8_lossy(&text).chars().map(one).collect()))

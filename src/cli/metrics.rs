@@ -2,10 +2,11 @@
 //! never wait for it.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 
@@ -47,7 +48,7 @@ struct Endpoint {
 
 impl Endpoint {
     fn with_exporter<T>(&self, ask: impl FnOnce(&mut Exporter, Duration) -> T) -> T {
-        let mut exporter = self.exporter.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut exporter = self.exporter.lock();
         ask(&mut exporter, self.start.elapsed())
     }
 
@@ -96,7 +97,7 @@ pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
             args.address
         ))
     })?;
-    let at = listener.local_addr().map_err(Failure::failed)?;
+    let at = listener.local_addr()?;
     print_err(format_args!("pgwake: metrics at http://{at}/metrics"));
     if let Some(warning) = exposure_warning(at.ip()) {
         print_err(format_args!("pgwake: warning: {warning}"));
@@ -114,7 +115,7 @@ pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
         left.clone(),
     );
     tokio::pin!(serve);
-    let mut signals = Signals::new().map_err(Failure::failed)?;
+    let mut signals = Signals::new()?;
     loop {
         let request = tokio::select! {
             () = &mut serve => break,
@@ -123,9 +124,7 @@ pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
         };
         match request {
             Request::Quit(_) => break,
-            Request::Suspend if terminal::may_stop().is_ok() => {
-                signals.suspend().await.map_err(Failure::failed)?
-            }
+            Request::Suspend if terminal::may_stop().is_ok() => signals.suspend().await?,
             Request::Suspend | Request::Resume => {}
         }
     }
@@ -160,7 +159,7 @@ async fn print_once(setup: Setup, endpoint: &Endpoint) -> Outcome {
     let mut slow = SlowSampler::new(setup.clone());
     let mut sampler = super::connect_sampler(setup).await?;
     endpoint.emit(Event::Link(Link::Up(Box::new(sampler.server().clone()))));
-    for sample in sampler.sample().await.map_err(Failure::failed)? {
+    for sample in sampler.sample().await? {
         endpoint.emit(Event::Sample(Box::new(sample)));
     }
     // If this fails, its metrics are missing.

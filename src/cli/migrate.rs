@@ -1,11 +1,18 @@
 //! `pgwake migrate`: creates or upgrades the tables of pgwake.
 
-use clap::Args;
+use std::convert::Infallible;
+use std::time::Duration;
 
-use super::{Connect, Failure, Outcome, choose_profiles, open_queues, print, resolve_writable_conninfo};
-use crate::postgres::{Purpose, Session};
+use clap::Args;
+use tokio::time::sleep;
+
+use super::{
+    Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, resolve_writable_conninfo,
+};
+use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue;
 use crate::queue::profile::Profile;
+use crate::text::quote_literal;
 
 #[derive(Debug, Args)]
 pub struct MigrateArgs {
@@ -29,13 +36,23 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
     if args.print_roles {
         return print(queue::ROLES);
     }
+    let queue = connect.queue.iter().filter(|name| !["jobs", "outbox"].contains(&name.as_str()));
+    let new: Vec<(&String, bool)> =
+        queue.map(|name| (name, false)).chain(args.outbox.iter().map(|name| (name, true))).collect();
     if args.print {
-        return print(&queue::migration_script());
+        let create = |(name, is_outbox): &(&String, bool)| {
+            format!("select pgwake.create_queue({}, {is_outbox});\n", quote_literal(name))
+        };
+        return print(&(queue::migration_script() + &new.iter().map(create).collect::<String>()));
     }
     let conninfo = resolve_writable_conninfo(connect, args.conninfo.clone())?;
-    let session = Session::connect(&conninfo, Purpose::Command).await.map_err(Failure::failed)?;
+    let session = Session::connect(&conninfo, Purpose::Command).await?;
     let address = conninfo.address();
-    let outcome = queue::migrate(&session).await.map_err(|e| {
+    let outcome = tokio::select! {
+        outcome = queue::migrate(&session) => outcome,
+        never = report_blockers(&conninfo, session.pid()) => match never {},
+    };
+    let outcome = outcome.map_err(|e| {
         Failure::failed(format!("can't finish the migration of {address}: {e}; run it again to continue"))
     })?;
     if outcome.applied.is_empty() {
@@ -44,11 +61,8 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
         let applied = outcome.applied.join(", ");
         print(&format!("applied {applied}: schema pgwake now has version {}\n", outcome.version))?;
     }
-    let queue = connect.queue.iter().filter(|name| !["jobs", "outbox"].contains(&name.as_str()));
-    for (name, is_outbox) in
-        queue.map(|name| (name, false)).chain(args.outbox.iter().map(|name| (name, true)))
-    {
-        queue::create_queue(&session, name, is_outbox).await.map_err(Failure::failed)?;
+    for (name, is_outbox) in new {
+        queue::create_queue(&session, name, is_outbox).await?;
         print(&format!("queue {name} is there: table pgwake.{name}, channel pgwake_{name}\n"))?;
     }
     if args.scratch {
@@ -60,9 +74,26 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
                 .collect::<Result<_, _>>()?;
         }
         for queue in open_queues(&conninfo, &session, &chosen).await? {
-            queue::mark_scratch(&session, &queue).await.map_err(Failure::failed)?;
+            queue::mark_scratch(&session, &queue).await?;
             print(&format!("queue {} is marked as scratch\n", queue.name()))?;
         }
     }
     Ok(())
+}
+
+/// Says which sessions a migration on the session `pid` waits for.
+async fn report_blockers(conninfo: &Conninfo, pid: i32) -> Infallible {
+    loop {
+        sleep(Duration::from_secs(3)).await;
+        let Ok(session) = Session::connect(conninfo, Purpose::Command).await else { continue };
+        while let Ok(blockers) = queue::migration_blockers(&session, pid).await {
+            if blockers.is_empty() {
+                // The migration waits for a lock for about a second, and then pauses. So look often.
+                sleep(Duration::from_millis(500)).await;
+            } else {
+                print_err(format_args!("pgwake: waiting for {}", blockers.join(", ")));
+                sleep(Duration::from_secs(30)).await;
+            }
+        }
+    }
 }

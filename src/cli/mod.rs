@@ -82,6 +82,12 @@ impl Failure {
     }
 }
 
+impl<E: Error + 'static> From<E> for Failure {
+    fn from(why: E) -> Self {
+        Self::failed(why)
+    }
+}
+
 pub type Outcome = Result<(), Failure>;
 
 pub fn main() -> ExitCode {
@@ -163,13 +169,13 @@ fn resolve_conninfo(
     listen: Option<String>,
 ) -> Result<Conninfo, Failure> {
     let target = settings::find_target(connect, conninfo.as_deref())?;
-    // Later ones win: the target, then the connection string, then the options.
+    // The later one wins: the target or the connection string, then the option.
     let not_a_name = |text: &String| !text.starts_with('@');
     let dbname = connect.dbname.clone().filter(not_a_name);
     let conninfo = conninfo.filter(not_a_name);
     let (dbname, conninfo) = match &target {
-        Some(target) => (Some(target.conninfo().to_owned()).filter(|c| !c.is_empty()), conninfo.or(dbname)),
-        None => (dbname, conninfo),
+        Some(target) => (Some(target.conninfo.clone()).filter(|c| !c.is_empty()), conninfo.or(dbname)),
+        None => (conninfo, dbname),
     };
     let options = Options {
         conninfo,
@@ -177,7 +183,7 @@ fn resolve_conninfo(
         port: connect.port.clone(),
         user: connect.user.clone(),
         dbname,
-        listen: listen.or_else(|| target.as_ref().and_then(|t| t.listen().map(str::to_owned))),
+        listen: listen.or_else(|| target.as_ref().and_then(|t| t.listen.clone())),
     };
     let mut conninfo =
         Conninfo::resolve(&options, &|name| std::env::var(name).ok()).map_err(Failure::usage)?;
@@ -198,9 +204,12 @@ fn resolve_writable_conninfo(connect: &Connect, text: Option<String>) -> Result<
 fn ensure_writable(connect: &Connect, text: Option<&str>) -> Outcome {
     match settings::find_target(connect, text)?.filter(|t| t.read_only) {
         Some(target) => Err(Failure::failed(read_only_target(&target))),
+        None if settings::load(connect)?.settings.read_only => Err(Failure::failed(READ_ONLY)),
         None => Ok(()),
     }
 }
+
+const READ_ONLY: &str = "the configuration file says read_only = true";
 
 fn read_only_target(target: &Target) -> String {
     format!("the target @{} is read-only in the configuration file", target.name)
@@ -244,7 +253,7 @@ fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>
 
 /// Reads a profile from a file that nobody else can write: its SQL runs with the rights of the connected role.
 fn load_profile(file: &str) -> Result<Profile, Failure> {
-    let profile = Profile::find(file).map_err(Failure::failed)?;
+    let profile = Profile::find(file)?;
     settings::ensure_private(file.as_ref(), "its SQL would run with your rights")?;
     Ok(profile)
 }
@@ -278,7 +287,7 @@ fn sampler_setup(connect: &Connect, text: Option<String>) -> Result<sampler::Set
 }
 
 async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
-    let sampler = Sampler::connect(setup).await.map_err(Failure::failed)?;
+    let sampler = Sampler::connect(setup).await?;
     print_warnings(&sampler.left_out());
     Ok(sampler)
 }
@@ -289,7 +298,7 @@ async fn open_queues(
     session: &Session,
     profiles: &[Profile],
 ) -> Result<Vec<Queue>, Failure> {
-    let queues = queue::open_all(session, profiles).await.map_err(Failure::failed)?;
+    let queues = queue::open_all(session, profiles).await?;
     print_warnings(&session.left_out());
     if queues.is_empty() {
         Err(Failure::failed(QueueError::NoQueue(crate::text::clean(&conninfo.dbname))))
@@ -306,13 +315,19 @@ fn print_warnings(lines: &[String]) {
 
 /// Writes to standard output. It's fine if the reader has gone away (`| head`, a closed terminal).
 fn print(text: &str) -> Outcome {
+    print_to_reader(text).map(drop)
+}
+
+/// Writes to standard output, and returns whether anybody still reads it.
+fn print_to_reader(text: &str) -> Result<bool, Failure> {
     use std::io::Write;
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(e) if e.kind() != std::io::ErrorKind::BrokenPipe && !crate::tui::terminal::is_closed(&out) => {
-            Err(Failure::failed(format!("can't write to standard output: {e}")))
+        Ok(()) => Ok(true),
+        Err(e) if e.kind() == std::io::ErrorKind::BrokenPipe || crate::tui::terminal::is_closed(&out) => {
+            Ok(false)
         }
-        _ => Ok(()),
+        Err(e) => Err(Failure::failed(format!("can't write to standard output: {e}"))),
     }
 }
 

@@ -5,25 +5,30 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 
 use super::signals::QuitSignals;
 use super::{
-    Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, resolve_writable_conninfo,
+    Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, print_warnings,
+    resolve_writable_conninfo,
 };
 use crate::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Which};
 use crate::operations::{Operator, audit_path};
 use crate::postgres::{Purpose, Session};
 use crate::queue::Queue;
-use crate::text::{clean, parse_time};
+use crate::text::{clean, counted, parse_time};
 
 #[derive(Debug, Default, Args)]
 pub struct OperationArgs {
     /// Ids of the jobs.
-    #[arg(value_name = "ID", conflicts_with_all = ["all", "job_type", "worker", "error", "cause", "older_than"])]
+    #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "older_than"])]
     pub ids: Vec<String>,
     /// All jobs in the right state. For release: those whose lease has expired.
-    #[arg(long, visible_alias = "expired")]
+    #[arg(long)]
     pub all: bool,
+    /// Release all jobs whose lease has expired.
+    #[arg(long)]
+    pub expired: bool,
     /// Only jobs of this type.
     #[arg(long = "type", value_name = "TYPE")]
     pub job_type: Option<String>,
@@ -31,10 +36,10 @@ pub struct OperationArgs {
     #[arg(long, alias = "holder", value_name = "NAME")]
     pub worker: Option<String>,
     /// Only jobs whose last error contains this text.
-    #[arg(long, value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub error: Option<String>,
     /// Only jobs that failed because of this, as `pgwake job failures` prints it.
-    #[arg(long, value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub cause: Option<String>,
     /// Retry a few jobs first, watch them end, then retry the rest in batches. Stops if jobs fail again.
     #[arg(long, conflicts_with = "ids")]
@@ -59,7 +64,7 @@ pub struct OperationArgs {
 #[derive(Debug, Args)]
 pub struct PauseArgs {
     /// Type of the jobs.
-    #[arg(value_name = "TYPE", required_unless_present = "all", conflicts_with = "all")]
+    #[arg(value_name = "TYPE", required_unless_present = "all", conflicts_with = "all", value_parser = NonEmptyStringValueParser::new())]
     pub job_type: Option<String>,
     /// The whole queue.
     #[arg(long)]
@@ -87,11 +92,15 @@ impl OperationArgs {
             cause: self.cause.clone(),
             careful: self.careful,
         };
-        if self.careful && action != JobAction::Retry {
-            return Err(Failure::usage(format!("{command}: --careful works only with retry")));
+        for (is_given, option, fits) in
+            [(self.careful, "--careful", JobAction::Retry), (self.expired, "--expired", JobAction::Release)]
+        {
+            if is_given && action != fits {
+                return Err(Failure::usage(format!("{command}: {option} works only with {}", fits.word())));
+            }
         }
         let nothing = JobMatch { live: self.live, careful: self.careful, ..JobMatch::default() };
-        if !self.all && only == nothing {
+        if !self.all && !self.expired && only == nothing {
             let all = if action == JobAction::Release { "--expired" } else { "--all" };
             return Err(Failure::usage(format!(
                 "{command}: give job ids, {all}, or a condition such as --worker NAME or --type TYPE"
@@ -141,7 +150,7 @@ async fn run_each(
         )));
     }
     let conninfo = resolve_writable_conninfo(connect, None)?;
-    let session = Session::connect(&conninfo, Purpose::Command).await.map_err(Failure::failed)?;
+    let session = Session::connect(&conninfo, Purpose::Command).await?;
     let queues = open_queues(&conninfo, &session, &choose_profiles(connect, None)?).await?;
     let queues = match queues.as_slice() {
         several if several.len() > 1 && jobs.is_empty() && args.yes && !args.dry_run => {
@@ -163,32 +172,50 @@ async fn run_each(
     });
     let profiles = queues.iter().map(|queue| queue.profile().clone()).collect();
     let mut operator = Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), sink);
+    // Once anything has waited for signals, they no longer end the program by themselves.
+    let mut signals = QuitSignals::new()?;
     let mut failures = Vec::new();
-    for queue in &queues {
+    let mut all = Vec::new();
+    for name in queues.iter().map(Queue::name) {
+        all.extend(operations(name).into_iter().map(|operation| (name, operation)));
+    }
+    for ((queue, operation), left) in all.iter().zip((0..all.len()).rev()) {
         // one queue needs no name
-        let place = if queues.len() > 1 { format!("{}: ", queue.name()) } else { String::new() };
-        for operation in operations(queue.name()) {
-            let about = match &operation {
-                Operation::Jobs { which: Which::Job(id), .. } => format!("job {}: ", clean(id)),
-                _ => place.clone(),
-            };
-            if let Err(why) = act(&mut operator, &operation, &place, word, args).await {
-                failures.push(format!("{about}{why}"));
+        let place = if queues.len() > 1 { format!("{queue}: ") } else { String::new() };
+        let about = match operation {
+            Operation::Jobs { which: Which::Job(id), .. } => format!("job {}: ", clean(id)),
+            _ => place.clone(),
+        };
+        match act(&mut operator, &mut signals, operation, &place, word, args).await {
+            Ok(()) => {}
+            Err(Some(why)) => failures.push(format!("{about}{why}")),
+            Err(None) => {
+                print_warnings(&failures);
+                std::process::exit(130);
             }
+        }
+        if operator.stopper().is_stopped() && left > 0 {
+            failures.push(format!("stopped; {} not tried", counted(left as u64, "operation")));
+            break;
         }
     }
     if failures.is_empty() { Ok(()) } else { Err(Failure::failed(failures.join("; "))) }
 }
 
+/// Asks about an operation, and runs it. The error is `None` if somebody ended the program before that.
 async fn act(
     operator: &mut Operator,
+    signals: &mut QuitSignals,
     operation: &Operation,
     place: &str,
     word: &str,
     args: &OperationArgs,
-) -> Result<(), String> {
-    let say = |text: String| print(&text).map_err(|e| e.line);
-    let preview = operator.preview(operation).await.map_err(|e| e.to_string())?;
+) -> Result<(), Option<String>> {
+    let say = |text: String| print(&text).map_err(|e| Some(e.line));
+    let preview = tokio::select! {
+        preview = operator.preview(operation) => preview.map_err(|e| e.to_string())?,
+        _ = signals.next() => return Err(None),
+    };
     let warnings = preview.warnings.join(" ");
     match &preview.refusal {
         // nothing to do isn't a failure
@@ -201,17 +228,15 @@ async fn act(
             };
             return say(format!("{place}{why}{live}\n"));
         }
-        Some(why) => return Err(why.clone()),
+        Some(why) => return Err(Some(why.clone())),
         None => {}
     }
     if args.dry_run {
         return say(format!("{place}would {word} {}\n{} {warnings}\n", preview.target, preview.effect));
     }
-    // Once anything has waited for signals, they no longer end the program by themselves.
-    let mut signals = QuitSignals::new().map_err(|e| e.to_string())?;
     if args.yes {
         if preview.typing.is_some() && !args.live {
-            return Err(format!("{warnings} Add --live to release it anyway"));
+            return Err(Some(format!("{warnings} Add --live to release it anyway")));
         }
     } else {
         let (what, answer) = preview.typing.clone().unwrap_or_else(|| ("yes".to_owned(), "yes".to_owned()));
@@ -220,22 +245,22 @@ async fn act(
         let asked = tokio::task::spawn_blocking(move || ask_line(&question));
         let given = tokio::select! {
             given = asked => given.map_err(|e| e.to_string())?.map_err(|e| e.line)?,
-            _ = signals.next() => std::process::exit(130),
+            _ = signals.next() => return Err(None),
         };
         if given != answer {
-            return Err("nothing was changed".to_owned());
+            return Err(Some("nothing was changed".to_owned()));
         }
     }
     // Ctrl-C stops it after the current batch, so that it can say what was done.
     let stopper = operator.stopper();
-    let listen = tokio::spawn(async move {
-        signals.next().await;
-        stopper.stop();
-    });
-    let ended = operator.run(&preview).await.map_err(|e| e.to_string());
-    listen.abort();
-    let ended = ended?;
-    if ended.ok { say(format!("{}: {}\n", ended.queue, ended.text)) } else { Err(ended.text) }
+    let mut run = std::pin::pin!(operator.run(&preview));
+    let ended = loop {
+        tokio::select! {
+            ended = &mut run => break ended.map_err(|e| e.to_string())?,
+            _ = signals.next() => stopper.stop_for_good(),
+        }
+    };
+    if ended.ok { say(format!("{}: {}\n", ended.queue, ended.text)) } else { Err(Some(ended.text)) }
 }
 
 fn queue_names(queues: &[Queue]) -> String {
@@ -265,7 +290,12 @@ async fn find_queue_with_jobs(
             ([], Some(trouble)) => return Err(Failure::failed(trouble)),
             ([], None) => {
                 let names = queue_names(queues);
-                return Err(Failure::failed(format!("there is no job {shown} in the queues {names}")));
+                return Err(match command {
+                    "pause" | "resume" => Failure::usage(format!(
+                        "{command}: the queues {names} have no jobs of type {shown} now; {CHOOSE}"
+                    )),
+                    _ => Failure::failed(format!("the queues {names} have no job {shown}")),
+                });
             }
             ([queue], None) if chosen.as_ref().is_none_or(|c| c.name() == queue.name()) => {
                 chosen = Some(queue.clone());

@@ -77,8 +77,14 @@ impl Player {
     /// Updates `app` with all events up to the current position, and returns its time.
     pub(super) fn sync(&mut self, app: &mut App) -> Now {
         let step = self.find_step();
-        let at = self.position();
+        let mut at = self.position();
         self.playback.go(app, at);
+        // The machine slept while this was recorded.
+        if let Some(due) = self.playback.next().filter(|due| !self.paused && *due > at + LONGEST_GAP) {
+            self.jump(due);
+            at = due;
+            self.playback.go(app, at);
+        }
         let now = self.playback.now();
         let begin = self.playback.begin();
         let playing = Playing {
@@ -163,6 +169,9 @@ impl Player {
     }
 }
 
+/// Longer parts without any event are skipped.
+const LONGEST_GAP: Duration = Duration::from_secs(120);
+
 const NO_SERVER: &str = "this is a recording";
 
 #[cfg(test)]
@@ -173,7 +182,8 @@ mod tests {
     fn player(events: u64) -> (Player, App) {
         let wall = chrono::DateTime::UNIX_EPOCH;
         let events = (0..events).map(|i| Stamped {
-            mono_ms: 5_000 + i * 1_000,
+            // Beyond 900 s there's a gap of an hour.
+            mono_ms: 5_000 + i * 1_000 + if i >= 900 { 3_600_000 } else { 0 },
             wall: wall + chrono::TimeDelta::seconds(i as i64),
             event: Event::Sample(Box::new(Sample::empty("jobs", wall))),
         });
@@ -188,6 +198,17 @@ mod tests {
     fn at(player: &mut Player, app: &mut App) -> u64 {
         player.sync(app);
         app.playing().unwrap().at.as_secs()
+    }
+
+    #[test]
+    fn a_gap_is_skipped_and_home_leads_to_the_beginning() {
+        let (mut player, mut app) = player(1000);
+        player.jump(player.playback.begin() + Duration::from_secs(899));
+        assert_eq!(at(&mut player, &mut app), 899);
+        player.paused = false;
+        assert_eq!(at(&mut player, &mut app), 900 + 3600);
+        player.control(&Intent::Play(Play::Begin)).unwrap();
+        assert_eq!(at(&mut player, &mut app), 0);
     }
 
     #[test]

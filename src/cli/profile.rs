@@ -100,16 +100,20 @@ async fn check(connect: &Connect, named: Vec<String>, with_sql: bool) -> Outcome
     let mut connect = connect.clone();
     connect.profile.extend(named);
     let conninfo = resolve_conninfo(&connect, None, None)?;
-    let session = Session::connect(&conninfo, Purpose::Stats).await.map_err(Failure::failed)?;
+    let session = Session::connect(&conninfo, Purpose::Stats).await?;
     let queues = open_queues(&conninfo, &session, &choose_profiles(&connect, None)?).await?;
+    let mut is_refused = false;
     for queue in &queues {
-        let statements = queue.check(&session).await.map_err(Failure::failed)?;
+        let statements = queue.check(&session).await?;
+        // Another role may be allowed to change jobs.
+        let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
+        is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
         print(&summary(queue, &statements))?;
         if with_sql {
             print(&statement_texts(&statements))?;
         }
     }
-    Ok(())
+    if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
 }
 
 /// Lists everything that pgwake can't show or do with this queue, with reasons.
@@ -175,9 +179,7 @@ fn statement_texts(statements: &[CheckedStatement]) -> String {
 }
 
 async fn suggest(connect: &Connect, table: &str) -> Outcome {
-    let session = Session::connect(&resolve_conninfo(connect, None, None)?, Purpose::Stats)
-        .await
-        .map_err(Failure::failed)?;
+    let session = Session::connect(&resolve_conninfo(connect, None, None)?, Purpose::Stats).await?;
     let shown = clean(table);
     let shape = queue::read_table_shape(&session, table)
         .await

@@ -17,12 +17,12 @@ use tokio::time::timeout;
 use super::signals::{Request, Signals};
 use super::source::{Live, Recorder, Source};
 use crate::config::Keymap;
-use crate::model::{ActionEvent, Event, Intent, Now};
+use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
 use crate::sampler::Feed;
 use crate::tui::state::{self, App, Msg};
 use crate::tui::terminal::{self, Colours, Guard, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
-use crate::worker::Exec;
+use crate::worker::{Exec, time_asleep};
 
 #[derive(Clone, Debug, Default, Args)]
 pub struct Appearance {
@@ -119,7 +119,8 @@ pub async fn run(
     mut options: ScreenOptions,
 ) -> Result<(), ScreenError> {
     let recorder = options.recorder.take();
-    let live = Live { setup, feed, intents, start: options.start, recorder, dropped: 0 };
+    let live =
+        Live { setup, feed, intents, start: options.start, asleep: time_asleep(), recorder, dropped: 0 };
     show(Source::Live(Box::new(live)), options).await
 }
 
@@ -247,6 +248,7 @@ impl Session {
         let now = self.now();
         let theme = &themes[self.app.theme % themes.len()];
         guard.draw(|frame| self.zones = tui::draw_zones(frame, &self.app, now, theme))?;
+        self.app.limit_scrolling(self.zones.last_top);
         self.pace.drawn(self.start.elapsed());
         Ok(())
     }
@@ -321,10 +323,8 @@ impl Session {
 
     /// Waits until the first connection succeeds or fails, without drawing anything. `false`: somebody ends the program.
     async fn wait_for_connection(&mut self, signals: &mut Signals) -> Result<bool, ScreenError> {
-        if matches!(self.source, Source::Replay(_)) {
-            return Ok(true);
-        }
-        loop {
+        let is_live = matches!(self.source, Source::Live(_));
+        while is_live && self.app.live().link == LinkState::Connecting {
             tokio::select! {
                 biased;
                 // The network side may have panicked already, and will never send an event then.
@@ -334,15 +334,10 @@ impl Session {
                         return Ok(false);
                     }
                 }
-                event = self.source.next() => {
-                    let is_link = matches!(event, Some(Event::Link(_)));
-                    event.into_iter().for_each(|e| self.add_event(e));
-                    if is_link {
-                        return Ok(true);
-                    }
-                }
+                event = self.source.next() => self.add_events(event),
             }
         }
+        Ok(true)
     }
 
     /// Adds an event and those that wait behind it, so that they are drawn together.

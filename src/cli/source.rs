@@ -12,6 +12,7 @@ use crate::model::{Event, Intent, Note, Now, Stamped};
 use crate::sampler::Feed;
 use crate::text::counted;
 use crate::tui::state::{self, App};
+use crate::worker::time_asleep;
 
 /// Receives every event that the screen shows.
 pub type Recorder = Box<dyn FnMut(Stamped) + Send>;
@@ -28,6 +29,8 @@ pub(super) struct Live {
     pub intents: mpsc::Sender<Intent>,
     /// Zero of the monotonic clock.
     pub start: Instant,
+    /// How long the machine had slept at `start`.
+    pub asleep: Duration,
     pub recorder: Option<Recorder>,
     /// Dropped events that were reported.
     pub dropped: u64,
@@ -46,7 +49,8 @@ impl Source {
         match self {
             Self::Live(live) => {
                 // Whole milliseconds, as in a recording, so that a replay shows the same screens.
-                let ms = u64::try_from(live.start.elapsed().as_millis()).unwrap_or(u64::MAX);
+                let time = live.start.elapsed() + time_asleep().saturating_sub(live.asleep);
+                let ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
                 Now { mono: Duration::from_millis(ms), wall: Utc::now() }
             }
             Self::Replay(player) => player.sync(app),

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use futures_util::try_join;
 use tokio::sync::broadcast::{self, error::TryRecvError};
 use tokio::time::{sleep, timeout};
+use tokio::try_join;
 
-use super::{Connect, Failure, Outcome, print, sampler_setup, settings};
+use super::{Connect, Failure, Outcome, print_to_reader, sampler_setup, settings};
 use crate::diagnosis::Boards;
 use crate::export;
 use crate::model::{Sample, Wake};
-use crate::postgres::{ListenConfig, ListenState, Listener};
+use crate::postgres::{Error, ListenConfig, ListenState, Listener};
 use crate::queue;
 use crate::sampler::{Sampler, Setup, SlowSampler};
 use crate::text::parse_time;
@@ -88,7 +88,13 @@ impl Watched {
     }
 
     async fn sample(&mut self) -> Result<(), Failure> {
-        self.samples = self.sampler.sample().await.map_err(Failure::failed)?;
+        self.samples = match self.sampler.sample().await {
+            Err(Error::Changed(_)) => {
+                self.sampler.reopen().await?;
+                self.sampler.sample().await?
+            }
+            other => other?,
+        };
         let seconds = std::mem::replace(&mut self.last_sample, Instant::now()).elapsed().as_secs_f64();
         let heard = self.heard_since_last_sample();
         for (sample, queue) in self.samples.iter().zip(self.sampler.queues()) {
@@ -132,11 +138,11 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
         } else {
             export::status_text(server, samples, boards)
         };
-        print(&format!("{}\n", text.trim_end()))?;
-        if !args.watch {
+        if !print_to_reader(&format!("{}\n", text.trim_end()))? || !args.watch {
             return Ok(());
         }
-        sleep(args.interval).await;
+        let longest = watched.samples.iter().map(|s| Duration::from_millis(s.cost.effective_ms)).max();
+        sleep(longest.map_or(args.interval, |needed| needed.max(args.interval))).await;
         watched.sample().await?;
         if last_backlog.elapsed() >= backlog_interval {
             // If this fails, the older figures stay, with their time.

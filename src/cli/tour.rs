@@ -2,20 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use clap::Args;
-
 use super::player::{Player, Step};
 use super::screen::Appearance;
-use super::{Connect, Failure, Outcome, replay};
+use super::{Connect, Outcome, replay};
 use crate::record;
 
 const RECORDING: &[u8] = include_bytes!("tour.jsonl");
-
-#[derive(Debug, Args)]
-pub struct TourArgs {
-    #[command(flatten)]
-    pub appearance: Appearance,
-}
 
 const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> Step {
     Step { from: Duration::from_secs(from), until: Duration::from_secs(until), keys, text }
@@ -30,7 +22,7 @@ const STEPS: &[Step] = &[
     step(60, 66, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
 ];
 
-pub(super) fn run(connect: &Connect, args: &TourArgs) -> Outcome {
-    let recording = record::read(RECORDING).map_err(Failure::failed)?;
-    replay::play(connect, Player::new(recording, STEPS, Instant::now())?, &args.appearance)
+pub(super) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {
+    let recording = record::read(RECORDING)?;
+    replay::play(connect, Player::new(recording, STEPS, Instant::now())?, appearance)
 }

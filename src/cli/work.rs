@@ -1,9 +1,10 @@
 //! `pgwake work`: a worker without a screen.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::sleep_until;
 
@@ -161,7 +162,7 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
 fn log_events(writer: Writer) -> Arc<dyn Sink> {
     let log = Mutex::new(export::Log::default());
     Arc::new(move |event: Event| {
-        if let Some(line) = log.lock().unwrap_or_else(PoisonError::into_inner).line(&event) {
+        if let Some(line) = log.lock().line(&event) {
             writer.log(line);
         }
     })
@@ -202,17 +203,17 @@ struct Requests {
 
 impl Worker {
     async fn run(&self) -> Result<Summary, Failure> {
-        let mut signals = Signals::new().map_err(Failure::failed)?;
+        let mut signals = Signals::new()?;
         let mut summary = Summary::default();
         let mut was_suspended = false;
         loop {
             let (result, requests) = self.run_until_signal(&mut signals, was_suspended).await;
-            summary.add(&result.map_err(Failure::failed)?);
+            summary.add(&result?);
             if !requests.suspend || requests.quit.is_some() {
                 return Ok(summary);
             }
             self.writer.flush();
-            signals.suspend().await.map_err(Failure::failed)?;
+            signals.suspend().await?;
             was_suspended = true;
         }
     }

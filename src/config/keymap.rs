@@ -34,23 +34,20 @@ impl Keymap {
 
     fn check(&self) -> Result<(), String> {
         for binding in &self.0 {
+            let name = binding.action.name();
             let others =
                 || self.0.iter().filter(|b| b.action != binding.action && can_conflict(b, binding));
             for key in binding.keys.iter() {
                 if let Some(other) = others().find(|b| b.keys.contains(key)) {
-                    let (name, other) = (binding.action.name(), other.action.name());
+                    let other = other.action.name();
                     return Err(format!(
                         "{key} is bound to both {name} and {other}; choose another key for one of them"
                     ));
                 }
                 if *key == Key::Ctrl('c') && binding.action != Action::Quit {
-                    return Err(format!(
-                        "Ctrl-C always quits; choose another key for {}",
-                        binding.action.name()
-                    ));
+                    return Err(format!("Ctrl-C always quits; choose another key for {name}"));
                 }
                 if binding.action.is_dangerous() && matches!(key, Key::Char(c) if !c.is_uppercase()) {
-                    let name = binding.action.name();
                     return Err(format!(
                         "{key} can't run {name}: its key must be upper case, to prevent accidents"
                     ));

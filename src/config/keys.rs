@@ -226,7 +226,7 @@ pub const KEYS: &[Binding] = &[
         Action::Worker,
         &[Key::Char('w')],
         ("start worker", 3),
-        "start or stop a worker in this program (asks first)",
+        "start a worker in this program (asks first), or stop it",
     ),
     binding(
         Action::Job(JobAction::Release),
@@ -240,7 +240,7 @@ pub const KEYS: &[Binding] = &[
         Scope::Leases,
         &[Key::Char('R')],
         ("release expired", 2),
-        "release all expired leases in the list (asks first)",
+        "release all expired leases of the listed workers (asks first)",
     ),
     binding(
         Action::Pause,

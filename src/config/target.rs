@@ -11,9 +11,9 @@ use crate::text::{did_you_mean, holds_secret, quote_conninfo};
 pub struct Target {
     pub name: String,
     /// Connection string. It may contain a password, so `Debug` leaves it out.
-    conninfo: String,
+    pub conninfo: String,
     /// Connection string for the LISTEN session, to bypass a pooler. It may contain a password, too.
-    listen: String,
+    pub listen: Option<String>,
     /// Always on the screen, such as `PROD`.
     pub label: Option<String>,
     /// Colour of the first line.
@@ -43,14 +43,6 @@ impl fmt::Debug for Target {
 const TARGET_KEYS: [&str; 7] = ["conninfo", "listen", "label", "bar", "read_only", "profiles", "trust"];
 
 impl Target {
-    pub fn conninfo(&self) -> &str {
-        &self.conninfo
-    }
-
-    pub fn listen(&self) -> Option<&str> {
-        Some(self.listen.as_str()).filter(|text| !text.is_empty())
-    }
-
     pub(super) fn read(name: &str, section: &Section, line: usize) -> Result<Self, Mistake> {
         let path = format!("targets.{name}");
         if !name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')) {
@@ -70,7 +62,7 @@ impl Target {
             let value = &entry.value;
             match key {
                 "conninfo" => target.conninfo = text(value).map_err(wrong)?,
-                "listen" => target.listen = text(value).map_err(wrong)?,
+                "listen" => target.listen = Some(text(value).map_err(wrong)?).filter(|t| !t.is_empty()),
                 "label" => target.label = Some(word(value).map_err(wrong)?),
                 "bar" => target.bar = Some(colour(value).map_err(wrong)?),
                 "read_only" => target.read_only = switch(value).map_err(wrong)?,
@@ -93,8 +85,8 @@ impl Target {
         if !pairs.is_empty() {
             target.conninfo = pairs.join(" ");
         }
-        target.has_password = [&target.conninfo, &target.listen]
-            .into_iter()
+        target.has_password = std::iter::once(&target.conninfo)
+            .chain(&target.listen)
             .any(|c| c.contains("password") || c.contains("://") && holds_secret(c));
         Ok(target)
     }

@@ -7,9 +7,7 @@ use std::{env, fs};
 
 use super::user::{User, background};
 use crate::demo::error::ServerError;
-
-/// The oldest major version that pgwake's statements work with.
-const OLDEST: u32 = 13;
+use crate::postgres::OLDEST_SERVER;
 
 /// Folders that distributions use: parent, start of the entry's name, path below the entry.
 const USUAL_FOLDERS: &[(&str, &str, &str)] = &[
@@ -45,7 +43,7 @@ impl Binaries {
             .find_map(|dir| Self::in_folder(&dir).ok())
             .or_else(|| search_folders(USUAL_FOLDERS).into_iter().next())
             .ok_or_else(|| ServerError::NoBinaries {
-                searched: format!("of version {OLDEST} or newer on PATH or in the usual folders"),
+                searched: format!("of version {OLDEST_SERVER} or newer on PATH or in the usual folders"),
             })
     }
 
@@ -80,8 +78,8 @@ impl Binaries {
             .map_err(|e| format!(" that run ({e})"))?;
         let version = parse_version(&String::from_utf8_lossy(&output.stdout));
         let version = version.ok_or_else(|| " that report their version".to_owned())?;
-        if version_key(&version).0 < OLDEST {
-            return Err(format!(" of version {OLDEST} or newer (found {version})"));
+        if version_key(&version).0 < OLDEST_SERVER {
+            return Err(format!(" of version {OLDEST_SERVER} or newer (found {version})"));
         }
         Ok(Self { dir: found, version })
     }
@@ -185,6 +183,6 @@ mod tests {
         let tmp = folder();
         write_fakes(tmp.path(), "9.6.24");
         let line = Binaries::find(Some(tmp.path())).unwrap_err().to_string();
-        assert!(line.contains("13 or newer (found 9.6.24)"), "{line}");
+        assert!(line.contains("14 or newer (found 9.6.24)"), "{line}");
     }
 }

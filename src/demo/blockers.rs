@@ -100,7 +100,7 @@ impl Demo {
         let session = self.session(Purpose::Command).await?;
         let locked = queue::lock_ready(&session).await?;
         tokio::time::sleep(std::time::Duration::from_secs(2)).await;
-        producer.wake_workers().await?;
+        producer.jobs.wake(&producer.session).await?;
         let pid = session.pid();
         let controls = self.controls.clone();
         // whoever ends the session: this fault, or somebody on the Sessions screen

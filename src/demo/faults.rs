@@ -17,7 +17,12 @@ const MISSED: usize = 100;
 impl Demo {
     /// Injects one fault and says what happened. The LISTEN sessions it kills include the dashboard's.
     pub async fn inject(&self, fault: Fault) -> Result<String, DemoError> {
+        // If this fails, go on: the fault may remove the lock that `end_lesson` waits for.
+        let was_in_lesson = self.end_lesson().await.unwrap_or(true);
         match fault {
+            Fault::PauseProducers if was_in_lesson => {
+                Ok("the lesson is over, and the producers go on".to_owned())
+            }
             Fault::KillListener => {
                 let session = self.session(Purpose::Command).await?;
                 let n = queue::terminate_listeners(&session).await?;

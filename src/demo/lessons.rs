@@ -94,6 +94,8 @@ impl Demo {
     }
 
     async fn run_lesson(&self, guide: Guide, lesson: Lesson) -> Result<(Guide, Vec<Moments>), DemoError> {
+        let mut in_lesson = self.in_lesson.lock().await;
+        *in_lesson = true;
         self.controls.set_paused(true);
         drop(self.stop_workers().await);
         // Only the lesson's own jobs should be due.
@@ -122,14 +124,18 @@ impl Demo {
         Ok((stage.guide, stage.steps))
     }
 
-    /// Ends a lesson: the producers go on, and all workers are back.
-    pub async fn end_lesson(&self) -> Result<(), DemoError> {
-        if self.controls.set_paused(false) {
-            queue::postpone_jobs(&self.session(Purpose::Command).await?, true).await?;
-            let mut workers = self.stop_workers().await;
-            *workers = Some(Workers::start(&self.worker_config, true));
+    /// Ends a lesson, if there's one that doesn't run any more: the producers go on, and all workers are back.
+    pub async fn end_lesson(&self) -> Result<bool, DemoError> {
+        let Ok(mut in_lesson) = self.in_lesson.try_lock() else { return Ok(false) };
+        if !*in_lesson {
+            return Ok(false);
         }
-        Ok(())
+        self.controls.set_paused(false);
+        let mut workers = self.stop_workers().await;
+        *workers = Some(Workers::start(&self.worker_config, true));
+        queue::postpone_jobs(&self.session(Purpose::Command).await?, true).await?;
+        *in_lesson = false;
+        Ok(true)
     }
 
     pub(super) fn tell(&self, event: Event) {
@@ -231,12 +237,12 @@ impl Stage<'_> {
         queue::begin_with_job(&session, PAYLOAD, Duration::ZERO).await?;
         self.expect_silence().await?;
         self.commits(1, 1);
-        session.batch("commit", queue::DEADLINE).await?;
+        session.batch("commit", crate::postgres::DEADLINE).await?;
         self.expect(|s| s.heard().len() >= WORKERS).await?;
         self.expect(|s| s.done() == 1).await?;
         self.did("BEGIN, adds a job, NOTIFY, ROLLBACK");
         queue::begin_with_job(&session, PAYLOAD, Duration::ZERO).await?;
-        session.batch("rollback", queue::DEADLINE).await?;
+        session.batch("rollback", crate::postgres::DEADLINE).await?;
         self.expect_silence().await
     }
 
@@ -297,7 +303,7 @@ impl Stage<'_> {
         // The first and the last page may be shared.
         self.tick(pages >= BALLAST - 2);
         self.act(listener.clone(), Step::Did("COMMIT".to_owned()));
-        session.batch("commit", queue::DEADLINE).await?;
+        session.batch("commit", crate::postgres::DEADLINE).await?;
         self.expect(|_| heard() == 3).await?;
         self.act(listener, Step::Did(format!("hears {} wake-ups together", heard())));
         let pages = queue::notification_pages(&self.session).await?;

@@ -116,6 +116,8 @@ pub struct Demo {
     blockers: Mutex<HashMap<Fault, Blocker>>,
     // how many publishers were crashed
     publishers: AtomicU64,
+    // the producers are paused, and older jobs put off; locked while a lesson runs
+    in_lesson: Mutex<bool>,
     // last, so that it is dropped after everything that uses it
     server: SharedServer,
 }
@@ -148,6 +150,7 @@ impl Demo {
             workers: Mutex::new(Some(workers)),
             blockers: Mutex::default(),
             publishers: AtomicU64::new(0),
+            in_lesson: Mutex::new(false),
             server,
         })
     }

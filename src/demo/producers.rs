@@ -75,8 +75,8 @@ impl Controls {
 }
 
 pub(super) struct Producer {
-    session: Session,
-    jobs: Queue,
+    pub(super) session: Session,
+    pub(super) jobs: Queue,
     outbox: Queue,
 }
 
@@ -115,11 +115,6 @@ impl Producer {
         let mut jobs = short_jobs(n);
         jobs.iter_mut().for_each(|job| job.run_at = Some(Utc::now() + after));
         self.add(&self.jobs, &jobs, true).await.map(drop)
-    }
-
-    pub(super) async fn wake_workers(&self) -> Result<(), DemoError> {
-        self.jobs.wake(&self.session).await?;
-        Ok(())
     }
 
     /// Adds a job that fails every time. Returns its id.
@@ -179,7 +174,7 @@ pub(super) async fn produce(
                     producer.add(&producer.outbox, &messages, muted).await
                 };
                 if let Err(error) = added.await {
-                    tracing::warn!(reason = %error, "the demo's producer lost its connection");
+                    log::warn!("the demo's producer lost its connection: {error}");
                     break;
                 }
             }

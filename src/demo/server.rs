@@ -9,10 +9,10 @@ use std::io::{self, Read};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
-use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use rustix::fs::{Mode, OFlags};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -149,7 +149,7 @@ impl Server {
             kill(pid, *signal)?;
             // frozen processes would block the stop
             kill(pid, Signal::CONT)?;
-            for frozen in std::mem::take(&mut *self.frozen.lock().unwrap_or_else(PoisonError::into_inner)) {
+            for frozen in std::mem::take(&mut *self.frozen.lock()) {
                 if is_child_of(frozen, pid) {
                     kill(frozen, Signal::CONT)?;
                 }
@@ -171,7 +171,7 @@ impl Server {
         let program = self.binaries.program("postgres");
         let cannot = |source| ServerError::Spawn { program: program.clone(), source };
         let mut command = server_command(&program, &self.folder);
-        let data = self.data();
+        let data = self.folder.path().join("data");
         command.arg("-D").arg(&data).arg("-p").arg(self.port.to_string());
         let log = self.folder.log();
         command.stdout(log.try_clone().map_err(cannot)?).stderr(log.try_clone().map_err(cannot)?);
@@ -206,13 +206,13 @@ impl Server {
     pub fn freeze_backend(&self, pid: u32) -> Result<(), ServerError> {
         self.ensure_backend(pid)?;
         kill(pid, Signal::STOP)?;
-        self.frozen.lock().unwrap_or_else(PoisonError::into_inner).insert(pid);
+        self.frozen.lock().insert(pid);
         Ok(())
     }
 
     pub fn thaw_backend(&self, pid: u32) -> Result<(), ServerError> {
         self.ensure_backend(pid)?;
-        self.frozen.lock().unwrap_or_else(PoisonError::into_inner).remove(&pid);
+        self.frozen.lock().remove(&pid);
         kill(pid, Signal::CONT)
     }
 
@@ -222,10 +222,6 @@ impl Server {
             .filter(|postmaster| is_child_of(pid, *postmaster))
             .map(|_| ())
             .ok_or(ServerError::NotABackend(pid))
-    }
-
-    fn data(&self) -> PathBuf {
-        self.folder.path().join("data")
     }
 }
 

@@ -1,7 +1,8 @@
 //! A throwaway server that several tasks use.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
 use super::{DemoError, Options, Server, ServerError};
@@ -43,7 +44,7 @@ impl SharedServer {
 
     /// Calls `ask` with the server. Waits while the server restarts.
     pub(super) fn ask<T>(&self, ask: impl FnOnce(&Server) -> T) -> Result<T, DemoError> {
-        self.lock().as_ref().map(ask).ok_or(DemoError::Ending)
+        self.0.lock().as_ref().map(ask).ok_or(DemoError::Ending)
     }
 
     /// Restarts or freezes the server, on a thread that may block.
@@ -52,15 +53,11 @@ impl SharedServer {
         f: impl FnOnce(&mut Server) -> Result<(), ServerError> + Send + 'static,
     ) -> Result<(), DemoError> {
         let shared = self.clone();
-        let run = move || Ok(f(shared.lock().as_mut().ok_or(DemoError::Ending)?)?);
+        let run = move || Ok(f(shared.0.lock().as_mut().ok_or(DemoError::Ending)?)?);
         spawn_blocking(run).await?
     }
 
     pub(super) fn take(&self) -> Option<Server> {
-        self.lock().take()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Server>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().take()
     }
 }

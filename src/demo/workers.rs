@@ -21,6 +21,8 @@ use crate::worker::{self, Handler, HandlerError, Practice, Setup, Stop};
 
 /// A worker that is about to crash waits this long for jobs to crash with.
 const LAST_JOBS_WITHIN: Duration = Duration::from_secs(3);
+/// A new publisher has to connect first, which takes long on a busy machine.
+const PUBLISHES_WITHIN: Duration = Duration::from_secs(15);
 /// Messages that are added at a time for a publisher to crash with.
 const MESSAGES: usize = 6;
 /// Pause before a worker that stopped or crashed is replaced.
@@ -235,7 +237,7 @@ pub(super) async fn crash_publisher(
     let (_stop, stopped) = Stop::new();
     let mut task = JoinSet::new();
     task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped));
-    let end = Instant::now() + LAST_JOBS_WITHIN;
+    let end = Instant::now() + PUBLISHES_WITHIN;
     while published() == 0 && Instant::now() < end {
         producer.add_messages(MESSAGES).await?;
         let full = async {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::facts::Facts;
 use super::finding::{Finding, STALE, Verdict};
 use super::findings::{FINDINGS, find};
+use crate::model::Trouble;
 
 /// Where an alert stands. Times are those of samples, by the server's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +58,9 @@ impl State {
         ends_after_s: f64,
     ) -> Option<bool> {
         let counted = std::mem::replace(&mut self.counted, false);
+        // After a switchover, this server is a standby, and the old primary's problem is over.
+        let is_over = verdict.gap() == Some(Trouble::ONLY_PRIMARY);
+        let verdict = if is_over { &Verdict::Good } else { verdict };
         if verdict.gap().is_some() {
             return None;
         }

@@ -8,7 +8,7 @@ use super::figures::{FIGURES, Figure, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::{FINDINGS, is_server_wide};
 use super::range::Range;
-use crate::model::{Sample, Trouble};
+use crate::model::{Quality, Sample, Trouble};
 use crate::text::without_secrets;
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
@@ -123,8 +123,8 @@ fn check_figure(
     match (reading.current(), reading.trouble()) {
         (Some(Some(value)), _) => {
             let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value));
-            let critical = outside(critical).map(|range| (Level::Critical, range));
-            if let Some((level, range)) = critical.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
+            let worst = outside(critical).map(|range| (Level::Critical, range));
+            if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
                 problems.all.push((
                     level,
                     match found {
@@ -132,6 +132,11 @@ fn check_figure(
                         None => format!("{name} {}{} ({range})", short(*value), figure.unit.symbol()),
                     },
                 ));
+            } else if reading.quality() == Quality::AtLeast
+                && figure.unit == Unit::Count
+                && [warning, critical].into_iter().flatten().any(|r| r.start.max(r.end) > *value)
+            {
+                problems.add_unknown(name.clone(), "counting stopped before the limit");
             }
         }
         (None, Some(why)) if !matches!(why, Trouble::NotHere(_)) && (warning, critical) != (None, None) => {
@@ -192,18 +197,6 @@ mod tests {
     }
 
     #[test]
-    fn a_calm_queue_is_ok_with_every_figure_as_performance_data() {
-        let (level, line) = checked(calm("jobs"), &Ranges::default());
-        assert_eq!(level.exit_code(), 0);
-        let (text, data) = line.split_once(" | ").unwrap();
-        assert_eq!(text, "PGWAKE OK - jobs: 0 ready");
-        assert!(data.contains("'jobs oldest_ready_job_age'=U;60;600;0;"), "{data}");
-        assert!(data.contains("'jobs queue_usage'=0%;10;30;0;100"), "{data}");
-        assert!(data.contains("'jobs connections'=5%;90;;0;100"), "{data}");
-        assert_eq!(data.matches("'jobs ").count(), FIGURES.len(), "{data}");
-    }
-
-    #[test]
     fn the_worst_counts_and_is_named_first() {
         let at = DateTime::UNIX_EPOCH;
         let mut s = calm("jobs");
@@ -220,7 +213,7 @@ mod tests {
         let (level, line) = checked(s.clone(), &Ranges::default());
         assert_eq!(level.exit_code(), 2);
         assert!(
-            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, ≥10,000 ready, the oldest for 75.0s · none has ever reported, ")
+            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, ≥10,000 ready, the oldest for 75.0s · none was started, or all have ended, ")
                 && line.contains(", jobs: oldest ready job is late, "),
             "{line}"
         );

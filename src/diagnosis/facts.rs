@@ -3,8 +3,8 @@
 use super::series::Heard;
 use crate::config::Thresholds;
 use crate::model::{
-    Backlog, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock, Trouble,
-    WorkerRow, locker_name,
+    Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
+    Trouble, WorkerRow, locker_name,
 };
 use crate::text::{age, count};
 
@@ -39,8 +39,16 @@ impl<'a> Facts<'a> {
         self.sample.cost.longest_pause_s(self.limits.stale_s)
     }
 
-    pub(super) fn is_stale(&self) -> bool {
-        self.age_s > self.longest_pause_s()
+    /// Seconds by which this standby lags behind its primary, if that's too long.
+    pub(super) fn lag_s(&self) -> Option<f64> {
+        self.sample.evidence.behind.current().copied().filter(|behind| *behind > self.longest_pause_s())
+    }
+
+    /// Why the sample says nothing about now.
+    pub(super) fn staleness(&self) -> Option<String> {
+        let is_old = self.age_s > self.longest_pause_s();
+        let no_sample = is_old.then(|| format!("no sample for {}", age(self.age_s)));
+        no_sample.or_else(|| Some(format!("this standby is {} behind", age(self.lag_s()?.floor()))))
     }
 
     pub(super) fn marked(&self, mark: SessionMark) -> impl Iterator<Item = &'a Session> {
@@ -85,10 +93,19 @@ impl<'a> Facts<'a> {
         self.sample.pauses.value().map_or(&[], Vec::as_slice)
     }
 
+    /// Expired leases whose jobs aren't paused.
+    pub(super) fn expired_leases(&self) -> impl Iterator<Item = &'a Lease> {
+        let (at, pauses) = (self.sample.taken_at, self.pauses());
+        let leases = self.sample.leases.current().into_iter().flatten();
+        leases.filter(move |l| l.is_expired(at) && !pauses.iter().any(|pause| pause.covers(&l.job_type)))
+    }
+
     /// Ready jobs and expired leases, which a worker would claim now.
     pub(super) fn due(&self) -> Option<u64> {
         let c = &self.sample.counts;
-        Some(c.ready.current()? + c.expired.current()?)
+        let expired = *c.expired.current()?;
+        let is_paused = !self.pauses().is_empty() && self.sample.leases.is_current();
+        Some(c.ready.current()? + if is_paused { self.expired_leases().count() as u64 } else { expired })
     }
 
     /// Age of the oldest ready job in seconds. 0 if none is ready, or if it's unknown.
@@ -134,9 +151,13 @@ impl<'a> Facts<'a> {
             || self.sample.notify_lock.current().is_some_and(NotifyLock::is_stuck)
     }
 
-    /// Whether no job runs, and none was finished lately.
+    /// Whether no job runs, and none was finished lately. With too many jobs to count, it's unknown how many were finished. Then
+    /// it's enough if nothing ran for a while.
     pub(super) fn is_idle(&self) -> bool {
-        self.at_work() == Some(0) && self.sample.flow.done.current().is_some_and(|done| *done <= 0.0)
+        let waits = &self.sample.evidence.idle_waits;
+        let is_done = self.sample.flow.done.current().map(|done| *done <= 0.0);
+        let is_quiet = is_done.or_else(|| waits.current().map(|share| *share >= 1.0));
+        self.at_work() == Some(0) && is_quiet == Some(true)
     }
 
     /// Workers that have reported, but are gone.

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use crate::model::{Reading, Trouble, words};
-use crate::text::{age, counted};
+use crate::text::counted;
 
 words! {
     word:
@@ -92,11 +92,10 @@ impl PartialEq for Finding {
 
 impl Finding {
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
-        // an old sample says nothing about now
-        if facts.is_stale() && self.name != STALE {
-            return Judged::unknown(format!("no sample for {}", age(facts.age_s)));
+        match facts.staleness() {
+            Some(why) if self.name != STALE => Judged::unknown(why),
+            _ => (self.judge)(facts),
         }
-        (self.judge)(facts)
     }
 
     /// Seconds for which its condition must last until the alert fires.

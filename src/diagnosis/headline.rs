@@ -6,11 +6,13 @@ use super::alerts::Board;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::series::{Curve, Series};
-use crate::model::{LinkState, Loss, Quality};
+use crate::model::{LinkState, Loss, Quality, Trouble};
 use crate::text::{age, clean, counted, rate};
 
 /// The forecast when the queue will be empty uses averages over this time.
 const FORECAST_SPAN: Duration = Duration::from_secs(30);
+/// Failed attempts within [`FORECAST_SPAN`] from which on the headline says that every job fails, if none succeeds.
+const MIN_FAILURES: f64 = 5.0;
 /// Differences between the rates below this share are noise.
 const NOISE: f64 = 0.05;
 /// Jobs that have been ready for longer than this many seconds count as waiting.
@@ -29,7 +31,8 @@ pub struct Evidence<'a> {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnosis {
-    /// Name of the finding, or `disconnected`, `connecting`, `healthy`, `recovering`, `falling-behind`, `waiting`, `unknown`.
+    /// Name of the finding, or `disconnected`, `connecting`, `healthy`, `failing`, `recovering`, `falling-behind`,
+    /// `waiting`, `paused`, `unknown`.
     pub name: &'static str,
     pub level: Level,
     pub headline: String,
@@ -88,9 +91,8 @@ fn disconnected(e: &Evidence<'_>, loss: &Loss, since: Duration, retry_at: Option
     answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
 }
 
-/// The critical ones come first, and what is true now before alerts that still fire because their value isn't clearly good
-/// yet. So a warning that follows from a critical problem doesn't take its place when it's fixed. Alerts that can't be
-/// judged now come last.
+/// Critical ones come first. Within a level, problems that exist now come before alerts that still fire although their value may
+/// be good again. Alerts that can't be judged now come last of all.
 pub fn problems(facts: Facts<'_>, board: &Board) -> Vec<(&'static Finding, Judged)> {
     let judged = board.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
     let mut found: Vec<_> = judged
@@ -106,15 +108,14 @@ pub fn problems(facts: Facts<'_>, board: &Board) -> Vec<(&'static Finding, Judge
 fn worst_finding(facts: Facts<'_>, board: &Board) -> Option<Diagnosis> {
     let found = problems(facts, board);
     let (finding, judged) = found.first()?;
+    // After a switchover, the problem of the old primary is over.
+    if let Some(why) = judged.verdict.gap().filter(|why| *why != Trouble::ONLY_PRIMARY) {
+        let detail = format!("this may still be true, but can't be checked: {why}");
+        return Some(answer(finding.name, finding.level, finding.title, detail));
+    }
     if judged.verdict != Verdict::Bad {
-        let now =
-            judged.verdict.gap().map_or_else(|| judged.figure.clone(), |why| format!("can't check: {why}"));
-        return Some(answer(
-            "recovering",
-            Level::Warn,
-            "recovering",
-            format!("last problem: {} · now {now}", finding.title),
-        ));
+        let detail = format!("last problem: {} · now {}", finding.title, judged.figure);
+        return Some(answer("recovering", Level::Warn, "recovering", detail));
     }
     let also = found.get(1).filter(|(_, judged)| judged.verdict == Verdict::Bad);
     let also = also.map_or_else(String::new, |(finding, _)| format!(" · also: {}", finding.title));
@@ -140,6 +141,19 @@ fn flow(facts: Facts<'_>, e: &Evidence<'_>) -> Diagnosis {
     let (arrived, done) = (e.series.rate(Curve::Arrived, e.mono), e.series.rate(Curve::Done, e.mono));
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {} done", show(arrived), show(done));
+    let mean = |figure| e.series.mean(figure, FORECAST_SPAN, e.mono);
+    let fails = |failed: &f64| {
+        failed * FORECAST_SPAN.as_secs_f64() >= MIN_FAILURES && mean(Curve::Done) == Some(0.0)
+    };
+    // Jobs of workers that don't report may succeed.
+    let all_report = s.holders.current().is_some_and(|all| all.iter().all(|h| h.heartbeat.is_some()));
+    if let Some(failed) = mean(Curve::Failed).filter(fails).filter(|_| all_report)
+        && e.series.length(e.mono) >= FORECAST_SPAN
+    {
+        let waiting = if *waiting > 0 { format!(" · {}", facts.waiting()) } else { String::new() };
+        let detail = format!("every job fails, {}{waiting} · {rates}", rate(failed));
+        return answer("failing", Level::Warn, "failing", detail);
+    }
     if *waiting == 0 {
         let running = match facts.at_work().unwrap_or(0) {
             0 => String::new(),
@@ -158,6 +172,12 @@ fn flow(facts: Facts<'_>, e: &Evidence<'_>) -> Diagnosis {
         };
         return answer("healthy", Level::Ok, "healthy", format!("{rates} · {running}{next}"));
     }
+    let oldest = &s.vitals.oldest_ready;
+    if !oldest.is_current() && done.is_none_or(|done| done <= 0.0) {
+        let why = oldest.trouble().map_or_else(|| "not read yet".to_owned(), ToString::to_string);
+        let detail = format!("{text} ready, and for how long is unknown: {why} · {rates}");
+        return answer("unknown", Level::Unknown, "unknown", detail);
+    }
     if facts.oldest() >= WAITS && done.is_none_or(|done| done <= 0.0) {
         return answer("waiting", Level::Unknown, "waiting", format!("{} · {rates}", facts.waiting()));
     }
@@ -167,7 +187,6 @@ fn flow(facts: Facts<'_>, e: &Evidence<'_>) -> Diagnosis {
         let detail = format!("{} · {rates}, grows by {}", facts.waiting(), rate(growth));
         return answer("falling-behind", Level::Warn, "falling behind", detail);
     }
-    let mean = |figure| e.series.mean(figure, FORECAST_SPAN, e.mono);
     let shrinks = mean(Curve::Done).zip(mean(Curve::Arrived));
     let end =
         shrinks.filter(|(done, arrived)| growth.is_some_and(|g| g < 0.0) && done - arrived > NOISE * done);

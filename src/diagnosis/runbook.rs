@@ -11,37 +11,23 @@ fn action(name: &str) -> Option<Action> {
     KEYS.iter().map(|b| b.action).find(|a| a.name() == name)
 }
 
-/// Splits a text at the first `{key:NAME}`.
-fn split_at_key(text: &str) -> Option<(&str, &str, &str)> {
-    let (before, rest) = text.split_once("{key:")?;
-    let (name, after) = rest.split_once('}')?;
-    Some((before, name, after))
-}
-
 impl Finding {
     /// Actions whose keys its steps name.
     pub fn actions(&self) -> impl Iterator<Item = Action> + '_ {
-        let mut rest = self.runbook;
-        std::iter::from_fn(move || {
-            let (_, name, after) = split_at_key(rest)?;
-            rest = after;
-            Some(name)
-        })
-        .filter_map(action)
+        self.runbook.split("{key:").skip(1).filter_map(|rest| action(rest.split_once('}')?.0))
     }
 
     /// Its runbook, with keys such as `` `K` (terminate) ``. An action without a key has its name in the palette.
     pub fn markdown(&self, keys: &Keymap) -> String {
-        let (mut out, mut rest) = (String::new(), self.runbook);
-        while let Some((before, name, after)) = split_at_key(rest) {
-            out.push_str(before);
+        let mut parts = self.runbook.split("{key:");
+        let mut out = parts.next().unwrap_or_default().to_owned();
+        for (name, rest) in parts.filter_map(|part| part.split_once('}')) {
             let _ = match action(name).map(|a| keys.key_text(a)).filter(|key| !key.is_empty()) {
-                Some(key) => write!(out, "`{key}` ({})", name.replace('-', " ")),
-                None => write!(out, "`:{name}`"),
+                Some(key) => write!(out, "`{key}` ({}){rest}", name.replace('-', " ")),
+                None => write!(out, "`:{name}`{rest}"),
             };
-            rest = after;
         }
-        out + rest
+        out
     }
 }
 
@@ -50,7 +36,7 @@ pub fn document(keys: &Keymap) -> String {
     let mut out = format!(
         "# Runbooks\n\n\
          The steps for each alert. The **fallback scan** in them is a worker's regular search of the table, which also finds jobs \
-         without a wake-up.\n\n\
+         without a wake-up. To cancel statements or end sessions of other users, your role needs `pg_signal_backend`.\n\n\
          In the dashboard, press `{list}` and then Enter. `pgwake runbook NAME` prints one.\n",
     );
     for alert in FINDINGS {

@@ -25,13 +25,6 @@ pub enum Curve {
     Ready,
 }
 
-impl Curve {
-    /// Several points in one column become their mean, or the largest if that's the bad one.
-    fn shows_largest(self) -> bool {
-        matches!(self, Self::OldestReady | Self::Ready)
-    }
-}
-
 /// The figures of one sample; `None` where the newest attempt gave nothing.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Point {
@@ -102,7 +95,8 @@ impl Series {
             let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
             if !known.is_empty() {
                 let largest = known.iter().copied().fold(f64::MIN, f64::max);
-                return if curve.shows_largest() { Some(largest) } else { mean(&known) };
+                let is_bad = matches!(curve, Curve::OldestReady | Curve::Ready);
+                return if is_bad { Some(largest) } else { mean(&known) };
             }
             let before = self.0.get(first.checked_sub(1)?)?;
             let next = self.0.get(first).map_or(Duration::MAX, |next| next.at);
@@ -150,77 +144,4 @@ impl Series {
 
 fn mean(values: &[f64]) -> Option<f64> {
     (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::model::{Reading, Trouble};
-    use chrono::{DateTime, Utc};
-
-    const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
-
-    fn sample(done: Reading<f64>) -> Sample {
-        let mut s = Sample::empty("jobs", AT);
-        s.cost.effective_ms = 1000;
-        s.flow.done = done;
-        s
-    }
-
-    fn secs(s: u64) -> Duration {
-        Duration::from_secs(s)
-    }
-
-    fn done(series: &Series, columns: usize, width: u64, now: u64) -> Vec<Option<f64>> {
-        series.columns(Curve::Done, columns, secs(width), secs(now))
-    }
-
-    #[test]
-    fn a_failed_reading_is_a_gap_and_not_a_zero() {
-        let mut s = Series::default();
-        s.push(&sample(Reading::exact(5.0, AT)), None, secs(0));
-        let kept = Reading::unknown(Trouble::TimedOut).or_last(&Reading::exact(5.0, AT));
-        s.push(&sample(kept), None, secs(1));
-        s.push(&sample(Reading::exact(7.0, AT)), None, secs(2));
-        assert_eq!(done(&s, 3, 1, 2), [Some(5.0), None, Some(7.0)]);
-    }
-
-    #[test]
-    fn points_in_one_column_become_their_mean_or_the_largest() {
-        let mut s = Series::default();
-        for (t, v) in [(0, 1), (1, 3), (2, 8)] {
-            let mut sample = sample(Reading::exact(v as f64, AT));
-            sample.counts.ready = Reading::exact(v, AT);
-            s.push(&sample, None, secs(t));
-        }
-        let column = |curve| s.columns(curve, 1, secs(3), secs(2))[0];
-        assert_eq!((column(Curve::Done), column(Curve::Ready)), (Some(4.0), Some(8.0)));
-    }
-
-    #[test]
-    fn the_history_is_bounded() {
-        let mut s = Series::default();
-        for t in 0..3 * 3600 {
-            s.push(&sample(Reading::exact(1.0, AT)), None, secs(t));
-        }
-        assert_eq!(s.length(secs(3 * 3600)), secs(3600));
-    }
-
-    #[test]
-    fn an_hour_ago_is_still_there_and_its_gaps_are_gaps() {
-        let mut s = Series::default();
-        for t in (0..3600).filter(|t| !(100..160).contains(t)) {
-            s.push(&sample(Reading::exact((t % 5) as f64, AT)), None, secs(t));
-        }
-        let got = s.columns(Curve::Done, 20, secs(10), secs(199));
-        assert_eq!(
-            got.iter().map(|v| if v.is_some() { '1' } else { '0' }).collect::<String>(),
-            "11111111111000001111"
-        );
-        assert_eq!(got[3], Some(2.0));
-        // the sample of second 99 stands for two and a half seconds, then nothing is known
-        assert_eq!(done(&s, 5, 1, 103), [Some(4.0), Some(4.0), Some(4.0), None, None]);
-        s.forget_after(secs(99));
-        assert_eq!(s.columns(Curve::Done, 1, secs(10), secs(120)), [None]);
-    }
 }

@@ -109,7 +109,7 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
         return because(
             "paused",
             format!(
-                "{what} has been paused since {since} ({lasted}){by}; z on the Jobs screen resumes it, as does pgwake job resume"
+                "{what} has been paused since {since} ({lasted}){by}; z on the Jobs screen resumes it, as does pgwake job resume with its type or --all"
             ),
         );
     }

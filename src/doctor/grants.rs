@@ -14,7 +14,7 @@ const AUDIT_TABLES: &[&str] = &["releases", "actions"];
 
 /// Warns about a role with more rights than pgwake needs.
 pub(super) async fn role(session: &Session) -> Result<Check, Error> {
-    let row = session.row("select session_user::text", &[]).await?;
+    let row = session.query_one("select session_user::text", &[]).await?;
     let name = quote_ident(&clean(row.field(0)?));
     if !session.is_powerful() {
         return Ok(Check::pass("role", name));
@@ -52,7 +52,7 @@ where n.nspname = $1 and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
 pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check, Error> {
     let changed = p.changed_columns();
     let rows = session
-        .rows(
+        .query(
             PRIVILEGES,
             &[
                 (&p.schema, Type::TEXT),

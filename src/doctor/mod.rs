@@ -109,8 +109,7 @@ impl Checks<'_> {
         if let Some(loss) = self.session.ended().borrow().clone() {
             // the statement's error has the server's own message
             self.lost = Some(error.sqlstate().map_or_else(|| loss.to_string(), |_| error.to_string()));
-        } else if matches!(error, Error::Deadline(_))
-            && self.session.query("select 1", &[], PING).await.is_err()
+        } else if matches!(error, Error::Deadline(_)) && self.session.batch("select 1", PING).await.is_err()
         {
             self.lost = Some("the server stopped answering".to_owned());
         }
@@ -142,7 +141,7 @@ impl Checks<'_> {
             };
             let from = self.found.len();
             match error {
-                QueueError::Problem { problem, .. } if problem.is_denied() => {
+                QueueError::Problem { problem: queue::Problem::NoGrant { .. }, .. } => {
                     self.run("grants", grants::queue_grants(self.session, &profile)).await;
                 }
                 error => self.report_queue_error(error).await,

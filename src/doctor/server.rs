@@ -3,26 +3,24 @@
 use std::time::{Duration, Instant};
 
 use crate::model::Check;
-use crate::postgres::{Conninfo, Error, Fields, Host, Session, Source};
+use crate::postgres::{Conninfo, Error, Fields, Host, OLDEST_SERVER, Session, Source};
 use crate::queue;
 use crate::sampler::probes;
 use crate::text::{clean, counted, quote_ident};
 
-/// The first version with gen_random_uuid() built in.
-const OLDEST: i32 = 130_000;
 const TRIPS: usize = 5;
 const SLOW_TRIP: Duration = Duration::from_millis(50);
 /// Sessions that one dashboard, or one worker, needs at most.
-const SESSIONS_NEEDED: i64 = 4;
+const SESSIONS_NEEDED: i64 = 5;
 /// Share of the allowed connections from which on a warning is due.
 const NEARLY_FULL: f64 = 0.9;
 
 pub(super) async fn server(session: &Session) -> Result<Vec<Check>, Error> {
     let (version, number, standby) = probes::server(session).await?;
     let text = format!("PostgreSQL {version}");
-    let version = if number < OLDEST {
-        Check::fail("version", format!("{text} is too old: claims fail without gen_random_uuid()"))
-            .advice("upgrade to PostgreSQL 13 or newer")
+    let version = if number.unsigned_abs() / 10_000 < OLDEST_SERVER {
+        Check::fail("version", format!("{text} is too old"))
+            .advice(format!("upgrade to PostgreSQL {OLDEST_SERVER} or newer"))
     } else {
         Check::pass("version", text)
     };
@@ -50,8 +48,14 @@ pub fn describe_connection(conninfo: &Conninfo) -> Vec<Check> {
 }
 
 pub(super) async fn encryption(session: &Session, conninfo: &Conninfo) -> Result<Check, Error> {
+    if session.is_shared() {
+        return Ok(Check::unknown(
+            "encryption",
+            "can't be checked: the server only sees the pooler's connection",
+        ));
+    }
     let sql = "select s.ssl, s.version, s.cipher from pg_stat_ssl s where s.pid = pg_backend_pid()";
-    let rows = session.rows(sql, &[]).await?;
+    let rows = session.query(sql, &[]).await?;
     let text = |i| rows.first().map_or(Ok(None), |r| r.field::<Option<&str>>(i));
     if rows.first().map_or(Ok(false), |r| r.field::<bool>(0))? {
         let (version, cipher) = (text(1)?.unwrap_or("TLS"), text(2)?.unwrap_or("unknown cipher"));
@@ -73,7 +77,7 @@ pub(super) async fn round_trip(session: &Session) -> Result<Check, Error> {
     let mut trips = Vec::with_capacity(TRIPS);
     for _ in 0..TRIPS {
         let began = Instant::now();
-        session.rows("select 1", &[]).await?;
+        session.query("select 1", &[]).await?;
         trips.push(began.elapsed());
     }
     trips.sort();
@@ -103,7 +107,7 @@ fn is_nearly_full(used: i64, limit: i64) -> bool {
 
 pub(super) async fn connections(session: &Session) -> Result<Vec<Check>, Error> {
     let ((used, max), hidden, _) = probes::connections(session).await?;
-    let row = session.row(LIMITS, &[]).await?;
+    let row = session.query_one(LIMITS, &[]).await?;
     let (reserved, limit, own): (i64, i64, i64) = (row.field(0)?, row.field(1)?, row.field(2)?);
     let text = format!("{used} of {max} in use, {reserved} reserved for superusers");
     let mut out = vec![if is_nearly_full(used, max - reserved) {
@@ -137,7 +141,7 @@ pub(super) async fn connections(session: &Session) -> Result<Vec<Check>, Error> 
 /// Compares the version of the schema `pgwake` with the one that this program needs.
 pub(super) async fn schema(session: &Session) -> Result<Check, Error> {
     let row = session
-        .row(
+        .query_one(
             "select exists (select from pg_namespace where nspname = 'pgwake'),
                     (select has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select')
                      from pg_class c join pg_namespace n on n.oid = c.relnamespace

@@ -13,7 +13,7 @@ select name::text, coalesce(reset_val, ''), source::text,
 from pg_settings where vartype <> 'string'";
 
 pub(super) async fn settings(session: &Session) -> Result<Vec<Check>, Error> {
-    let rows = session.rows(SETTINGS, &[]).await?;
+    let rows = session.query(SETTINGS, &[]).await?;
     let mut out = Vec::new();
     for row in &rows {
         // a setting for both overrides those of the role or the database alone
@@ -77,7 +77,7 @@ fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<C
 pub(super) async fn standbys(session: &Session) -> Result<Check, Error> {
     const CHECK: &str = "synchronous standby";
     let row = session
-        .row(
+        .query_one(
             "select current_setting('synchronous_standby_names'), current_setting('synchronous_commit'),
                     (select count(*) from pg_stat_replication r where r.sync_state in ('sync', 'quorum')),
                     (select count(*) from pg_stat_replication r where r.sync_state is null), pg_is_in_recovery()",
@@ -117,7 +117,7 @@ fn needed_standbys(names: &str) -> i64 {
 pub(super) async fn prepared_transactions(session: &Session) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "prepared transactions";
     let rows = session
-        .rows(
+        .query(
             "select gid, database::text, extract(epoch from clock_timestamp() - prepared)::float8, current_database()::text
              from pg_prepared_xacts where prepared < clock_timestamp() - interval '10 seconds'
              order by prepared limit 5",

@@ -16,14 +16,8 @@ const LARGE: u64 = 100_000;
 const DEAD: u64 = 10_000;
 
 pub(super) async fn row_security(session: &Session, queue: &Queue) -> Result<Check, Error> {
-    let p = queue.profile();
-    let row = session
-        .row(
-            "select row_security_active(c.oid), current_user::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
-             where n.nspname = $1 and c.relname = $2",
-            &[(&p.schema, Type::TEXT), (&p.table, Type::TEXT)],
-        )
-        .await?;
+    let sql = "select row_security_active(to_regclass($1)), current_user::text";
+    let row = session.query_one(sql, &[(&queue.profile().relation(), Type::TEXT)]).await?;
     let role = quote_ident(&clean(row.field(1)?));
     Ok(if row.field(0)? {
         Check::warn("row security", "active: this role may not see all jobs, so counts may be partial")
@@ -55,23 +49,20 @@ fn ddl(queue: &Queue, statement: String) -> Vec<String> {
 
 pub(super) async fn invalid_indexes(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "invalid indexes";
-    let p = queue.profile();
-    let rows = session
-        .rows(
-            "select quote_ident(n.nspname) || '.' || quote_ident(i.relname)
-             from pg_index x join pg_class i on i.oid = x.indexrelid join pg_class c on c.oid = x.indrelid
-             join pg_namespace n on n.oid = c.relnamespace
-             where n.nspname = $1 and c.relname = $2 and not x.indisvalid
-             and x.indexrelid not in (select coalesce(index_relid, 0) from pg_stat_progress_create_index)
-             order by 1 limit 10",
-            &[(&p.schema, Type::TEXT), (&p.table, Type::TEXT)],
-        )
-        .await?;
+    let sql = "select x.indexrelid::regclass::text from pg_index x
+               where x.indrelid = to_regclass($1) and not x.indisvalid
+                 and x.indexrelid not in (select coalesce(index_relid, 0) from pg_stat_progress_create_index)
+               order by 1 limit 10";
+    let rows = session.query(sql, &[(&queue.profile().relation(), Type::TEXT)]).await?;
     let mut out = Vec::new();
     for r in &rows {
         let name: String = r.field(0)?;
         let text = format!("{}: its build failed, so it slows writes and is never used", clean(&name));
-        out.push(Check::warn(CHECK, text).sql(format!("reindex index concurrently {name};")));
+        // A failed REINDEX leaves copies with these endings. Manual: "Rebuilding Indexes Concurrently".
+        let end = name.trim_end_matches('"').trim_end_matches(|c: char| c.is_ascii_digit());
+        let is_copy = end.ends_with("_ccnew") || end.ends_with("_ccold");
+        let repair = if is_copy { "drop" } else { "reindex" };
+        out.push(Check::warn(CHECK, text).sql(format!("{repair} index concurrently {name};")));
     }
     Ok(or_pass(out, CHECK, "none"))
 }

@@ -7,11 +7,12 @@ use super::words::words;
 words! {
     word:
     /// Result of a check, best first.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
     pub enum Standing {
         Pass = "pass",
         /// The check couldn't run.
+        #[default]
         Unknown = "unknown",
         /// Works now, but will cause trouble.
         Warn = "warn",
@@ -20,7 +21,7 @@ words! {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Check {
     pub check: String,
     /// `None` if it's about the server or the session.
@@ -37,14 +38,7 @@ pub struct Check {
 
 impl Check {
     pub fn new(check: &str, standing: Standing, found: impl Into<String>) -> Self {
-        Self {
-            check: check.to_owned(),
-            queue: None,
-            standing,
-            found: found.into(),
-            advice: None,
-            sql: Vec::new(),
-        }
+        Self { check: check.to_owned(), standing, found: found.into(), ..Self::default() }
     }
 
     pub fn pass(check: &str, found: impl Into<String>) -> Self {

@@ -54,11 +54,6 @@ impl TableLock {
     pub fn lasts(&self) -> bool {
         self.seconds.is_some_and(|s| s >= LASTS)
     }
-
-    /// Whether the lock also blocks reads, not only claims and other writes.
-    pub fn is_against_readers(&self) -> bool {
-        self.mode == "AccessExclusiveLock"
-    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -30,10 +30,10 @@ impl Fencing {
             }
             Self::Token | Self::Ignored => "A late result of the old worker is ignored.",
             Self::None | Self::May => {
-                "If the old worker is still running this job, its late result may end the new run."
+                "If the old worker is still running this job, the job may be marked as done while a new worker still runs it."
             }
             Self::Will => {
-                "If the old worker is still running this job, its late result will end the new run."
+                "If the old worker is still running this job, the job will be marked as done while a new worker still runs it."
             }
         }
     }
@@ -77,7 +77,7 @@ impl Lease {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Holder {
     pub name: String,
     /// All leases, including expired ones.

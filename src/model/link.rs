@@ -6,15 +6,21 @@ use serde::{Deserialize, Serialize};
 
 use super::Loss;
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub enum LinkState {
+    #[default]
     Connecting,
     Up,
-    Down { loss: Loss, since: Duration, retry_at: Option<Duration> },
+    Down {
+        loss: Loss,
+        since: Duration,
+        retry_at: Option<Duration>,
+    },
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub enum ListenState {
+    #[default]
     Connecting,
     Up {
         since: Duration,
@@ -39,6 +45,12 @@ pub enum Embedded {
         name: String,
     },
     Stopping,
+}
+
+impl Default for Embedded {
+    fn default() -> Self {
+        Self::Off { trouble: None }
+    }
 }
 
 impl Embedded {

@@ -178,6 +178,13 @@ impl Preview {
             jobs: Vec::new(),
         }
     }
+
+    /// Whether a person can stop it while it runs.
+    pub fn can_be_stopped(&self) -> bool {
+        let is_careful =
+            matches!(&self.operation, Operation::Jobs { which: Which::All(only), .. } if only.careful);
+        is_careful || self.jobs.len() > 1
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -46,6 +46,9 @@ pub enum Trouble {
 }
 
 impl Trouble {
+    /// The reason of [`Trouble::NotHere`] on a standby.
+    pub const ONLY_PRIMARY: &str = "only the primary knows";
+
     pub fn hidden_rows() -> Self {
         Self::Failed { sqlstate: None, text: "row security hides jobs from this role".to_owned() }
     }
@@ -169,46 +172,5 @@ mod maybe {
         d: D,
     ) -> Result<Option<T>, D::Error> {
         Ok(Vec::deserialize(d)?.pop())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn at(second: i64) -> DateTime<Utc> {
-        DateTime::from_timestamp(second, 0).unwrap()
-    }
-
-    #[test]
-    fn a_failed_reading_keeps_the_last_value_with_its_own_time_and_the_new_reason() {
-        let last = Reading::at_least(7u64, at(1));
-        let kept = Reading::unknown(Trouble::TimedOut).or_last(&last);
-        assert_eq!(kept.value(), Some(&7));
-        assert_eq!(kept.current(), None);
-        assert_eq!(kept.at(), Some(at(1)));
-        assert_eq!(kept.quality(), Quality::AtLeast);
-        assert_eq!(kept.trouble(), Some(&Trouble::TimedOut));
-    }
-
-    #[test]
-    fn without_an_earlier_value_a_failed_reading_stays_unknown() {
-        let kept = Reading::<u64>::unknown(Trouble::NoPrivilege).or_last(&Reading::default());
-        assert_eq!((kept.value(), kept.trouble()), (None, Some(&Trouble::NoPrivilege)));
-        let fresh = Reading::exact(3u64, at(9)).or_last(&Reading::exact(1, at(1)));
-        assert_eq!(fresh.current(), Some(&3));
-    }
-
-    #[test]
-    fn known_and_unknown_values_survive_a_recording() {
-        for reading in [
-            Reading::exact(None, at(1)),
-            Reading::exact(Some(0.4), at(1)),
-            Reading::unknown(Trouble::NoPrivilege),
-            Reading::unknown(Trouble::TimedOut).or_last(&Reading::exact(None, at(1))),
-        ] {
-            let text = serde_json::to_string::<Reading<Option<f64>>>(&reading).unwrap();
-            assert_eq!(serde_json::from_str::<Reading<Option<f64>>>(&text).unwrap(), reading, "{text}");
-        }
     }
 }

@@ -59,11 +59,6 @@ pub struct Cost {
 }
 
 impl Cost {
-    /// Whether samples come much more rarely than they should.
-    pub fn is_stretched(&self) -> bool {
-        self.effective_ms * 2 > self.interval_ms * 3
-    }
-
     /// Age in seconds at which a sample is stale: `stale_s`, or more if the interval is stretched.
     pub fn longest_pause_s(&self, stale_s: f64) -> f64 {
         stale_s.max(self.effective_ms as f64 / 1e3 * 2.5)

@@ -75,10 +75,8 @@ impl NotifyLock {
 
 /// `pid 4711 (report)`, or only the pid if the session isn't in the list.
 pub fn session_name(sessions: &[Session], pid: i32) -> String {
-    match sessions.iter().find(|s| s.pid == pid) {
-        Some(s) if !s.application.is_empty() => format!("pid {pid} ({})", s.application),
-        _ => format!("pid {pid}"),
-    }
+    let application = sessions.iter().find(|s| s.pid == pid).map_or("", |s| s.application.as_str());
+    locker_name(Some(pid), None, application)
 }
 
 /// `pid 4711 (report)`, or the prepared transaction's name.

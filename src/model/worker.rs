@@ -7,9 +7,10 @@ use super::words::words;
 
 words! {
     word:
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
     pub enum ScanReason {
+        #[default]
         Startup = "startup",
         Notify = "notify",
         /// No wake-up arrived during the fallback interval.
@@ -71,22 +72,17 @@ counters! {
 }
 
 impl Counters {
-    pub fn found(&mut self, reason: ScanReason, jobs: i64) {
+    pub fn found_mut(&mut self, reason: ScanReason) -> &mut i64 {
         match reason {
-            ScanReason::Startup => self.found_startup += jobs,
-            ScanReason::Notify => self.found_notify += jobs,
-            ScanReason::Fallback => self.found_fallback += jobs,
-            ScanReason::Reconnect => self.found_reconnect += jobs,
+            ScanReason::Startup => &mut self.found_startup,
+            ScanReason::Notify => &mut self.found_notify,
+            ScanReason::Fallback => &mut self.found_fallback,
+            ScanReason::Reconnect => &mut self.found_reconnect,
         }
     }
 
-    pub fn found_by(&self, reason: ScanReason) -> i64 {
-        match reason {
-            ScanReason::Startup => self.found_startup,
-            ScanReason::Notify => self.found_notify,
-            ScanReason::Fallback => self.found_fallback,
-            ScanReason::Reconnect => self.found_reconnect,
-        }
+    pub fn found_by(mut self, reason: ScanReason) -> i64 {
+        *self.found_mut(reason)
     }
 
     pub fn claim(&mut self, outcome: ClaimOutcome) {
@@ -188,10 +184,15 @@ pub struct WorkerRow {
 }
 
 impl WorkerRow {
+    /// Whether another program wrote it with the SQL functions.
+    pub fn uses_sql(&self) -> bool {
+        self.version == "SQL"
+    }
+
     /// Workers send a heartbeat every 5 s. After three missing ones they count as dead, and at once if their session is gone.
     /// Workers that use the SQL functions only report when they call one, and they look for jobs every 30 s.
     pub fn is_alive(&self, server_now: DateTime<Utc>) -> bool {
-        let longest = if self.version == "SQL" { 60_000 } else { 15_000 };
+        let longest = if self.uses_sql() { 60_000 } else { 15_000 };
         self.connected != Some(false) && (server_now - self.seen_at).num_milliseconds() <= longest
     }
 }

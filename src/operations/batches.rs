@@ -111,7 +111,12 @@ impl Tally {
             parts.push(format!("stopped before the other {}", count(of - self.handled)));
         }
         if let Some(e) = &self.trouble {
-            parts.push(format!("then it failed: {}", e.loss()));
+            let what = if e.is_session_lost() {
+                "the next batch may have been done, too"
+            } else {
+                "then it failed"
+            };
+            parts.push(format!("{what}: {}", e.loss()));
         }
         parts.join(", ")
     }

@@ -58,20 +58,20 @@ impl Operator {
             return Ok(careful::retry(session, queue, change, &preview.jobs, &stopper, &*sink).await);
         }
         let tally = change_all(session, queue, change, &preview.jobs, &stopper, &*sink).await;
-        let why = match (which, &tally) {
-            (_, Tally { done: 0, trouble: Some(e), .. }) => Some(e.loss().to_string()),
-            (Which::Job(id), Tally { done: 0, failed, .. }) => Some(match failed.first() {
-                Some((_, why)) => why.clone(),
-                None => why_unchanged(session, queue, id, preview, tally.refused > 0)
-                    .await
-                    .unwrap_or_else(|e| e.loss().to_string()),
-            }),
-            _ => None,
-        };
-        let mut text = match (why, which) {
-            (Some(why), _) => format!("nothing was changed: {why}"),
-            (None, Which::Job(id)) => format!("job {} {}", clean(id), action.done()),
-            (None, Which::All(_)) => tally.text(action, preview.jobs.len() as u64),
+        let nothing = |why: &str| format!("nothing was changed: {why}");
+        let mut text = match (which, &tally) {
+            (_, Tally { done: 0, trouble: Some(e), .. }) => {
+                format!("{}: {}", e.outcome("changed"), e.loss())
+            }
+            (Which::Job(id), Tally { done: 0, failed, refused, .. }) => match failed.first() {
+                Some((_, why)) => nothing(why),
+                None => match why_unchanged(session, queue, id, preview, *refused > 0).await {
+                    Ok(why) => nothing(&why),
+                    Err(e) => nothing(&e.loss().to_string()),
+                },
+            },
+            (Which::Job(id), _) => format!("job {} {}", clean(id), action.done()),
+            (Which::All(_), tally) => tally.text(action, preview.jobs.len() as u64),
         };
         match tally.woke {
             Some(true) => text += "; a wake-up was sent",
@@ -80,8 +80,7 @@ impl Operator {
             }
             None => {}
         }
-        let ok = tally.done > 0 && tally.done == tally.handled && tally.trouble.is_none();
-        Ok((ok, text))
+        Ok((tally.done == preview.jobs.len() as u64, text))
     }
 }
 

@@ -8,13 +8,16 @@ mod jobs;
 mod pauses;
 mod sessions;
 
+use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
+use tokio::time::{sleep, timeout};
+
 use crate::model::{Ended, Event, Note, Operation, Preview, Sink};
-use crate::postgres::{Conninfo, Error, Purpose, Session};
+use crate::postgres::{Conninfo, Error, Fields, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
 use crate::text::clean;
@@ -44,12 +47,14 @@ impl Stopper {
         let _ = self.0.compare_exchange(STOPPED, RUNNING, Ordering::Relaxed, Ordering::Relaxed);
     }
 
-    fn is_stopped(&self) -> bool {
+    pub fn is_stopped(&self) -> bool {
         self.0.load(Ordering::Relaxed) != RUNNING
     }
 }
 
-/// Runs the actions. The first action opens the session.
+const RECONNECT_PAUSE: Duration = Duration::from_secs(5);
+
+/// Runs the actions, on a session that stays open.
 pub struct Operator {
     conninfo: Conninfo,
     profiles: Vec<Profile>,
@@ -82,6 +87,10 @@ impl Operator {
 
     /// Finds out what an operation would do. Changes nothing.
     pub async fn preview(&mut self, operation: &Operation) -> Result<Preview, QueueError> {
+        if let Some((_, queues)) = &mut self.open {
+            // A queue may be new, or changed by a migration.
+            *queues = None;
+        }
         let preview = match operation {
             Operation::Jobs { queue, action, which } => self.preview_jobs(queue, *action, which).await,
             Operation::Wake { queue } => self.preview_wake(queue).await,
@@ -108,13 +117,6 @@ impl Operator {
             Operation::Pause { queue, job_type, on } => self.pause(queue, job_type, *on).await,
             Operation::End { how, session, .. } => self.end_session(*how, session).await,
         };
-        if !matches!(ended, Ok((true, _)))
-            && let Some((session, _)) = &self.open
-            && session.query("select 1", &[], Duration::from_secs(2)).await.is_err()
-        {
-            // It's lost, or still busy with a statement that took too long. The next action opens a new one.
-            self.open = None;
-        }
         let outcome = ended.as_ref().map_or_else(ToString::to_string, |(_, text)| text.clone());
         let worker = preview.facts.iter().find(|(name, _)| name == "worker");
         let worker = worker.map_or_else(String::new, |(_, worker)| format!(", held by {worker}"));
@@ -155,16 +157,29 @@ impl Operator {
         Ok((&*session, found.ok_or_else(missing)?))
     }
 
-    async fn open_session(&mut self) -> Result<&Session, QueueError> {
+    /// Keeps a session open between actions, because during an incident the server may have no free slot. Can be cancelled.
+    pub async fn stay_connected(&mut self) -> Infallible {
+        loop {
+            if let Some((session, _)) = &self.open {
+                session.wait_ended().await;
+                self.open = None;
+            } else if self.open_session().await.is_err() {
+                sleep(RECONNECT_PAUSE).await;
+            }
+        }
+    }
+
+    pub async fn open_session(&mut self) -> Result<&Session, QueueError> {
         if let Some(why) = &self.read_only {
             return Err(Error::NotHere(format!("actions are off: {why}")).into());
         }
-        if self.open.as_ref().is_some_and(|(session, _)| session.ended().borrow().is_some()) {
-            self.open = None;
-        }
         let open = match self.open.take() {
-            Some(open) => open,
-            None => (Session::connect(&self.conninfo, Purpose::Operator).await?, None),
+            Some(open) if can_write(&open.0).await => open,
+            old => match Session::connect(&self.conninfo, Purpose::Operator).await {
+                Ok(session) => (session, None),
+                // The server may have no free slot. Other sessions can also be ended on a read-only one.
+                Err(e) => old.filter(|(session, _)| session.ended().borrow().is_none()).ok_or(e)?,
+            },
         };
         Ok(&self.open.insert(open).0)
     }
@@ -176,6 +191,14 @@ impl Operator {
             self.sink.emit(Event::Note(Note { warn: true, text: crate::text::clean(&text) }));
         }
     }
+}
+
+/// Whether the session can be used again. It may be lost, still busy with a statement that took too long, or lead to an old
+/// primary that is read-only now.
+async fn can_write(session: &Session) -> bool {
+    let sql = "select current_setting('transaction_read_only') = 'off'";
+    let answer = timeout(Duration::from_secs(2), session.query_one(sql, &[])).await;
+    matches!(answer, Ok(Ok(row)) if row.field(0).unwrap_or(false))
 }
 
 #[cfg(test)]

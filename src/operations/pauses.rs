@@ -37,11 +37,12 @@ impl Operator {
         let operation = Operation::Pause { queue: name.to_owned(), job_type: job_type.to_owned(), on };
         let mut preview = Preview::new(operation, target, effect);
         let is_same = |pause: &&Pause| pause.job_type == clean(job_type) || !on && job_type.is_empty();
+        let wrong = |why: &str| Err(Error::NotHere(why.to_owned()).into());
         preview.refusal = match (on, pauses.iter().find(is_same)) {
-            _ if names_queues && job_type.is_empty() => Some("name one of its queues".to_owned()),
+            _ if names_queues && job_type.is_empty() => return wrong("name one of its queues"),
             (true, Some(_)) => Some("already paused".to_owned()),
             (false, None) if pauses.iter().any(|pause| pause.job_type.is_empty()) => {
-                Some("the whole queue is paused, not this type".to_owned())
+                return wrong("the whole queue is paused, not this type");
             }
             (false, None) => Some("not paused".to_owned()),
             (false, Some(pause)) => {

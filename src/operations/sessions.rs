@@ -1,15 +1,11 @@
 //! Cancels the statement of a session, or ends the session.
 
-use std::time::Duration;
-
 use tokio_postgres::types::Type;
 
 use super::Operator;
 use crate::model::{Ending, Operation, Preview, Session as Seen, session_name};
 use crate::queue::QueueError;
 use crate::text::age;
-
-const DEADLINE: Duration = Duration::from_secs(5);
 
 /// What ending a session would do. It needs no answer from the server, which may be blocked by that session.
 pub fn preview_end(operation: Operation) -> Preview {
@@ -53,18 +49,21 @@ impl Operator {
             Ending::Cancel => "pg_cancel_backend",
             Ending::Terminate => "pg_terminate_backend",
         };
-        // The server uses process ids again, so the start time must match. It's null if it's hidden from this role.
+        // The server uses process ids again, so the start time must match. It's null if it's hidden from this role. A pooled
+        // session may be running another transaction by now, so its transaction must be at least as old as the one on the screen.
         let sql = format!(
             "select {function}(a.pid) from pg_stat_activity a \
-             where a.pid = $1 and a.backend_start is not distinct from $2 and a.pid <> pg_backend_pid()"
+             where a.pid = $1 and a.backend_start is not distinct from $2 and a.pid <> pg_backend_pid() \
+               and ($3::float8 is null or a.xact_start <= clock_timestamp() - make_interval(secs => $3))"
         );
-        let params: [(&(dyn tokio_postgres::types::ToSql + Sync), Type); 2] =
-            [(&seen.pid, Type::INT4), (&seen.started, Type::TIMESTAMPTZ)];
-        let rows = self.open_session().await?.query(&sql, &params, DEADLINE).await;
+        let open = seen.transaction_age.filter(|age| *age >= 1.0);
+        let params: [(&(dyn tokio_postgres::types::ToSql + Sync), Type); 3] =
+            [(&seen.pid, Type::INT4), (&seen.started, Type::TIMESTAMPTZ), (&open, Type::FLOAT8)];
+        let rows = self.open_session().await?.query(&sql, &params).await;
         let (ok, answer) = match rows.map(|rows| rows.first().map(|row| row.get::<_, bool>(0))) {
             Ok(Some(true)) => (true, "the server sent the signal".to_owned()),
             Ok(Some(false)) => (false, "the server couldn't send the signal".to_owned()),
-            Ok(None) => (false, "nothing was done: that session is gone".to_owned()),
+            Ok(None) => (false, "nothing was done: the session or its transaction has ended".to_owned()),
             Err(e) => (false, e.loss().to_string()),
         };
         Ok((ok, format!("{} pid {}: {answer}", how.word(), seen.pid)))

@@ -29,6 +29,10 @@ pub mod sqlstate {
     pub const INVALID_CATALOG: &str = "3D000";
     pub const SERIALIZATION_FAILURE: &str = "40001";
     pub const DEADLOCK: &str = "40P01";
+    /// Also if a prepared statement would now return other types.
+    pub const FEATURE_NOT_SUPPORTED: &str = "0A000";
+    /// A text is too long for its column.
+    pub const TOO_LONG: &str = "22001";
     /// The database's encoding lacks a character.
     pub const UNTRANSLATABLE: &str = "22P05";
     /// A NOTIFY while the notification queue is full.
@@ -108,10 +112,25 @@ impl Error {
         }
     }
 
+    /// Whether the session is lost, or leads to the wrong server: one that has become read-only.
+    pub fn needs_new_session(&self) -> bool {
+        self.is_session_lost() || self.sqlstate() == Some(sqlstate::READ_ONLY)
+    }
+
+    /// Describes the result of a failed change, such as `nothing was added`. If the connection was lost meanwhile, it's unknown.
+    pub fn outcome(&self, done: &str) -> String {
+        match self.is_session_lost() && !matches!(self, Self::Connect { .. } | Self::Tls(_)) {
+            true => format!("it's unknown whether anything was {done}, so check before you try again"),
+            false => format!("nothing was {done}"),
+        }
+    }
+
     /// Whether the data of a single row may have caused the error: class 22 data exception, 23 integrity constraint
-    /// violation, P0 exception raised by a function. Manual: "PostgreSQL Error Codes".
+    /// violation, P0 exception raised by a function. Functions may also have codes of their own, such as `PT409` and `45000`. Manual: "PostgreSQL Error Codes".
     pub fn is_about_a_row(&self) -> bool {
-        self.sqlstate().is_some_and(|code| ["22", "23", "P0"].iter().any(|class| code.starts_with(class)))
+        let is_own = |class: &str| class >= "A" && !["F0", "HV", "XX"].contains(&class);
+        let class = self.sqlstate().and_then(|code| code.get(..2));
+        class.is_some_and(|class| ["22", "23", "45"].contains(&class) || is_own(class))
     }
 
     /// Class 42: a permission, a table or a column is missing.

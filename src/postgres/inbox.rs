@@ -1,8 +1,8 @@
 //! Counts wake-ups by channel.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::model::Wake;
@@ -19,7 +19,7 @@ pub(super) struct Inbox {
 
 impl Inbox {
     pub(super) fn add(&self, channel: &str, payload: &str) {
-        let mut wakes = self.lock();
+        let mut wakes = self.wakes.lock();
         let wake = wakes.entry(channel.to_owned()).or_insert_with(|| Wake::new(channel, 0));
         wake.count += 1;
         wake.too_long = wake.too_long.max(Some(payload.len()).filter(|bytes| *bytes > LONGEST));
@@ -32,15 +32,11 @@ impl Inbox {
     }
 
     pub(super) fn take(&self) -> impl Iterator<Item = Wake> + use<> {
-        std::mem::take(&mut *self.lock()).into_values()
+        std::mem::take(&mut *self.wakes.lock()).into_values()
     }
 
     pub(super) fn count(&self, channel: &str) -> u64 {
-        self.lock().get(channel).map_or(0, |wake| wake.count)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Wake>> {
-        self.wakes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.wakes.lock().get(channel).map_or(0, |wake| wake.count)
     }
 }
 

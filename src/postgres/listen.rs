@@ -143,10 +143,11 @@ async fn run(
         if is_paused.wait_for(|paused| !*paused).await.is_err() {
             return;
         }
+        let mut is_read_only = None;
         let opened = tokio::select! {
             biased;
             _ = is_paused.wait_for(|paused| *paused) => continue,
-            opened = open_session(&config, since, check_for_pooler) => opened,
+            opened = open_session(&config, since, check_for_pooler, &mut is_read_only) => opened,
         };
         match opened {
             Ok(Opened::Listening(session, phases)) => {
@@ -159,7 +160,7 @@ async fn run(
                 let loss;
                 (loss, check_for_pooler) = tokio::select! {
                     biased;
-                    lost = listen_until_lost(&config, &session, sink.as_ref(), &wakes) => lost,
+                    lost = listen_until_lost(&config, &session, is_read_only, sink.as_ref(), &wakes) => lost,
                     _ = is_paused.wait_for(|paused| *paused) => (lost("closed while pgwake is stopped"), false),
                 };
                 // close it before changing the state: `Listener::pause` waits for the state, and then the program is
@@ -209,6 +210,7 @@ async fn open_session(
     config: &ListenConfig,
     since: Instant,
     check_for_pooler: bool,
+    is_read_only: &mut Option<bool>,
 ) -> Result<Opened, Error> {
     let session = Session::connect(&config.conninfo, Purpose::Listen).await?;
     let connected_ms = millis(since.elapsed());
@@ -244,7 +246,7 @@ async fn open_session(
             done => done?,
         }
     }
-    match find_listen_problem(config, &session).await? {
+    match find_listen_problem(config, &session, is_read_only).await? {
         None => {
             let phases = Phases { connected_ms, listening_ms: millis(since.elapsed()) };
             Ok(Opened::Listening(Box::new(session), phases))
@@ -253,16 +255,21 @@ async fn open_session(
     }
 }
 
-/// Checks that the backend is still the same and listens on every channel. Also serves as the heartbeat.
-async fn find_listen_problem(config: &ListenConfig, session: &Session) -> Result<Option<String>, Error> {
-    let row = session
-        .query_one(
-            "select pg_backend_pid(), array(select c from pg_listening_channels() as c)",
-            &[],
-            config.deadline,
-        )
-        .await?;
-    let (pid, channels): (i32, Vec<String>) = (row.get(0), row.get(1));
+/// Checks that the backend is still the same and listens on every channel. Also serves as the heartbeat. Fails if the server has
+/// become read-only since the last call: an old primary still answers after a switchover, but nobody adds jobs there.
+async fn find_listen_problem(
+    config: &ListenConfig,
+    session: &Session,
+    is_read_only: &mut Option<bool>,
+) -> Result<Option<String>, Error> {
+    let sql = "select pg_backend_pid(), array(select c from pg_listening_channels() as c),
+                      current_setting('transaction_read_only') = 'on'";
+    let late = |_| Error::Deadline(config.deadline);
+    let row = timeout(config.deadline, session.query_one(sql, &[])).await.map_err(late)??;
+    let (pid, channels, read_only): (i32, Vec<String>, bool) = (row.get(0), row.get(1), row.get(2));
+    if is_read_only.replace(read_only) == Some(false) && read_only {
+        return Err(Error::Changed("the server has become read-only"));
+    }
     if pid != session.pid() {
         return Ok(Some(format!(
             "the backend changed from {} to {pid}, so there is a pooler that isn't in session mode",
@@ -278,13 +285,14 @@ async fn find_listen_problem(config: &ListenConfig, session: &Session) -> Result
 async fn listen_until_lost(
     config: &ListenConfig,
     session: &Session,
+    mut is_read_only: Option<bool>,
     sink: &dyn Sink,
     wakes: &broadcast::Sender<Wake>,
 ) -> (Loss, bool) {
     let heartbeat = async {
         loop {
             sleep(config.heartbeat).await;
-            match find_listen_problem(config, session).await {
+            match find_listen_problem(config, session, &mut is_read_only).await {
                 Ok(None) => {}
                 Ok(Some(why)) => return (lost(why), true),
                 Err(Error::Deadline(after)) => {

@@ -23,9 +23,12 @@ pub use error::{Error, Fields, UntrustedOwner, loss_of, raw_text, sqlstate};
 pub use listen::{ListenConfig, ListenState, Listener};
 pub use prepared::{Arg, TextRow};
 pub use probe::{WakeUpTest, test_wake_up};
-use session::PROBE_DEADLINE;
+pub(crate) use session::{DEADLINE, Param};
 pub use session::{Purpose, Session};
 pub use trust::Used;
+
+/// The first major version that can replace a trigger in one step.
+pub(crate) const OLDEST_SERVER: u32 = 14;
 
 /// Random number that no other process has. Its seed comes from the operating system: a generator that is seeded by the
 /// clock would give the same numbers to two processes that start in the same nanosecond.

@@ -11,17 +11,17 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::join;
+use parking_lot::Mutex;
 use serde_json::Value;
+use tokio::join;
 use tokio::time::timeout;
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 
 use super::error::{Error, sqlstate};
 use super::session_settings::as_sql;
-use super::{PROBE_DEADLINE, Session};
+use super::{DEADLINE, Session};
 use crate::text::quote_literal;
 
 const PLANNER_SETTINGS: &[(&str, &str)] = &[
@@ -108,13 +108,8 @@ pub(super) struct Prepared {
 }
 
 impl Session {
-    pub async fn query_prepared(
-        &self,
-        sql: &str,
-        args: &[Arg<'_>],
-        deadline: Duration,
-    ) -> Result<Vec<TextRow>, Error> {
-        self.query_prepared_with(sql, args, deadline, None).await
+    pub async fn query_prepared(&self, sql: &str, args: &[Arg<'_>]) -> Result<Vec<TextRow>, Error> {
+        self.query_prepared_with(sql, args, None).await
     }
 
     /// Runs a prepared statement that waits at most `lock_timeout` for a lock. After that it fails with 55P03, and nothing
@@ -123,7 +118,6 @@ impl Session {
         &self,
         sql: &str,
         args: &[Arg<'_>],
-        deadline: Duration,
         lock_timeout: Option<Duration>,
     ) -> Result<Vec<TextRow>, Error> {
         self.apply_planner_settings().await?;
@@ -132,33 +126,38 @@ impl Session {
             settings.insert_str(0, &format!("set local lock_timeout = {}; ", limit.as_millis()));
         }
         if self.prepared.is_pooled.load(Ordering::Relaxed) {
-            return self.prepare_and_run(&settings, "execute", sql, args, deadline).await;
+            return self.prepare_and_run(&settings, "execute", sql, args).await;
         }
-        let known = self.names().get(sql).map(ToOwned::to_owned);
+        let known = self.prepared.names.lock().get(sql).map(ToOwned::to_owned);
         let is_new = known.is_none();
         let name = known.unwrap_or_else(unique_name);
         let prepare = if is_new { prepare(&name, sql, args) } else { String::new() };
         // The statements of one message are one transaction.
         let (local, execute) = (self.bounds.set_local(), execute("execute", &name, args));
         let message = format!("{local}{settings}{prepare}{execute}");
-        match self.query_simple(&message, deadline).await {
+        match self.query_simple(&message).await {
             Ok(rows) => {
                 if is_new {
-                    self.names().insert(sql.to_owned(), name);
+                    self.prepared.names.lock().insert(sql.to_owned(), name);
                 }
                 Ok(rows)
             }
             Err(e) if e.sqlstate() == Some(sqlstate::NO_SUCH_STATEMENT) => {
-                tracing::info!(
+                log::info!(
                     "a pooler drops this session's prepared statements, so they are planned each time"
                 );
                 self.prepared.is_pooled.store(true, Ordering::Relaxed);
-                self.prepare_and_run(&settings, "execute", sql, args, deadline).await
+                self.prepare_and_run(&settings, "execute", sql, args).await
             }
             Err(e) => {
+                // a column has another type now, and the plan can never run again
+                let is_stale = e.sqlstate() == Some(sqlstate::FEATURE_NOT_SUPPORTED);
+                if is_stale {
+                    self.prepared.names.lock().remove(sql);
+                }
                 // a rollback doesn't undo PREPARE
-                if is_new && !e.is_session_lost() {
-                    let _ = self.query_simple(&format!("deallocate {name}"), PROBE_DEADLINE).await;
+                if (is_new || is_stale) && !e.is_session_lost() {
+                    let _ = self.query_simple(&format!("deallocate {name}")).await;
                 }
                 Err(e)
             }
@@ -175,7 +174,7 @@ impl Session {
 
     pub async fn explain_prepared(&self, sql: &str, args: &[Arg<'_>]) -> Result<String, Error> {
         self.apply_planner_settings().await?;
-        let lines = self.prepare_and_run("", "explain execute", sql, args, Duration::from_secs(10)).await?;
+        let lines = self.prepare_and_run("", "explain execute", sql, args).await?;
         Ok(lines.iter().filter_map(|line| line.cell(0)).collect::<Vec<_>>().join("\n"))
     }
 
@@ -191,7 +190,7 @@ impl Session {
         let guard = self.approve(sql, &types(&args)).await?;
         let settings = as_sql("set local", settings.iter().copied()) + &guard;
         let command = "explain (format json) execute";
-        let rows = self.prepare_and_run(&settings, command, sql, &args, PROBE_DEADLINE).await?;
+        let rows = self.prepare_and_run(&settings, command, sql, &args).await?;
         let plan = rows.first().and_then(|row| row.cell(0)).unwrap_or("null");
         serde_json::from_str(plan).map_err(|e| Error::Value(format!("the plan is not JSON: {e}")))
     }
@@ -203,39 +202,26 @@ impl Session {
         command: &str,
         sql: &str,
         args: &[Arg<'_>],
-        deadline: Duration,
     ) -> Result<Vec<TextRow>, Error> {
         let name = unique_name();
         let (prepare, execute) = (prepare(&name, sql, args), execute(command, &name, args));
         let message = format!("begin; {}{settings}{prepare}{execute}", self.bounds.set_local());
         // a failed transaction accepts nothing before its end, so COMMIT comes first
         let end = format!("commit; deallocate {name}");
-        let (rows, ended) = join!(self.query_simple(&message, deadline), self.query_simple(&end, deadline));
+        let (rows, ended) = join!(biased; self.query_simple(&message), self.query_simple(&end));
         let rows = rows?;
         ended.map(|_| rows)
     }
 
     /// Runs statements in the simple protocol. Returns the rows of all of them, as text.
-    pub(super) async fn query_simple(
-        &self,
-        message: &str,
-        deadline: Duration,
-    ) -> Result<Vec<TextRow>, Error> {
-        match timeout(deadline, self.client.simple_query(message)).await {
-            Ok(Ok(answer)) => {
-                let rows = answer.into_iter().filter_map(|m| match m {
-                    SimpleQueryMessage::Row(row) => Some(TextRow(row)),
-                    _ => None,
-                });
-                Ok(rows.collect())
-            }
-            Ok(Err(e)) => Err(self.reason(e)),
-            Err(_) => Err(Error::Deadline(deadline)),
-        }
-    }
-
-    fn names(&self) -> MutexGuard<'_, HashMap<String, String>> {
-        self.prepared.names.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) async fn query_simple(&self, message: &str) -> Result<Vec<TextRow>, Error> {
+        let answer = timeout(DEADLINE, self.client.simple_query(message)).await;
+        let answer = answer.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e))?;
+        let rows = answer.into_iter().filter_map(|m| match m {
+            SimpleQueryMessage::Row(row) => Some(TextRow(row)),
+            _ => None,
+        });
+        Ok(rows.collect())
     }
 }
 

@@ -33,7 +33,7 @@ pub struct WakeUpTest {
 /// released.
 pub(super) async fn share_a_backend(one: &Session, other: &Session) -> Result<bool, Error> {
     let pid = async |session: &Session| {
-        let row = session.query_one("select pg_backend_pid()", &[], DEADLINE).await?;
+        let row = session.query_one("select pg_backend_pid()", &[]).await?;
         Ok::<i32, Error>(row.get(0))
     };
     let (first, second) = (pid(one).await?, pid(other).await?);
@@ -55,7 +55,7 @@ pub(super) async fn describe_difference(listen: &Session, work: &Session) -> Res
         system: i64,
     }
     let identify = async |session: &Session| {
-        let row = session.query_one(DATABASE_IDENTITY, &[], DEADLINE).await?;
+        let row = session.query_one(DATABASE_IDENTITY, &[]).await?;
         Ok::<_, Error>(Identity {
             database: row.field(0)?,
             is_standby: row.field(1)?,
@@ -88,7 +88,7 @@ pub async fn test_wake_up(
     let own = format!("pgwake_doctor_{:08x}", super::random_u64() as u32);
     listener.batch(&format!("listen {}", quote_ident(&own)), DEADLINE).await?;
     let sent = Instant::now();
-    sender.query("select pg_notify($1, '')", &[(&own, Type::TEXT)], DEADLINE).await?;
+    sender.query("select pg_notify($1, '')", &[(&own, Type::TEXT)]).await?;
     let took = timeout(WAKE_UP_LIMIT, listener.inbox.arrived.notified()).await;
     let took = took.ok().map(|()| sent.elapsed());
     let listen: String =

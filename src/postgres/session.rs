@@ -1,11 +1,13 @@
 //! A session with the server: every statement has a time limit, and a lost session knows why it ended.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures_util::{StreamExt, join};
+use futures_util::StreamExt;
+use parking_lot::Mutex;
+use tokio::join;
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
@@ -20,7 +22,7 @@ use super::prepared::Prepared;
 use super::session_settings::{BACKEND_INFO, Bounds, DISABLE_IDLE_TIMEOUT, SETTINGS};
 use super::trust::{self, OwnerCheck, guard_failure};
 use crate::model::{Loss, words};
-use crate::text::{clean, quote_literal};
+use crate::text::quote_literal;
 
 words! {
     suffix:
@@ -103,17 +105,15 @@ impl Session {
     pub async fn add_application_name(&self, name: &str) -> Result<(), Error> {
         self.query(
             "select set_config('application_name', current_setting('application_name') || ' ' || $1, false)",
-            &[(&name, Type::TEXT)],
-            Duration::from_secs(10),
-        )
+            &[(&name, Type::TEXT)])
         .await
         .map(drop)
     }
 
     async fn prepare(&mut self, purpose: Purpose, trusted: TrustedOwners) -> Result<(), Error> {
-        let row = self.query_one(BACKEND_INFO, &[], Duration::from_secs(10)).await?;
+        let row = self.query_one(BACKEND_INFO, &[]).await?;
         self.pid = row.get(0);
-        *self.bounds = Bounds::new(row.get(1), purpose);
+        self.bounds.shared = row.get(1);
         // Built-in names come first, because trusted triggers use them without a schema.
         let own = row.field::<Option<String>>(2)?.filter(|path| !path.is_empty());
         let usual_path: Vec<String> = [Some("pg_catalog".to_owned()), own].into_iter().flatten().collect();
@@ -121,9 +121,13 @@ impl Session {
         let mut all = SETTINGS.to_vec();
         all.push(("pgwake.usual_path", &usual_path));
         match purpose {
+            Purpose::Stats if self.is_shared() => all.push(("transaction_read_only", "on")),
             Purpose::Stats => all.push(("default_transaction_read_only", "on")),
-            // a person waits for the answer, so a locked row is reported soon
-            Purpose::Operator => all.push(("lock_timeout", "'500ms'")),
+            // A person waits for the answer, so report a locked row soon. The server cancels a statement before pgwake stops waiting
+            // for it (10 s).
+            Purpose::Operator => all.extend([("lock_timeout", "'500ms'"), ("statement_timeout", "'8s'")]),
+            // Claims, results and reports of all queues share these sessions, so a locked table must not hold up the others.
+            Purpose::Work => all.push(("lock_timeout", "'500ms'")),
             // pruning isn't urgent: it gives way to locks, and a lost commit does no harm
             Purpose::Prune => all.extend([
                 ("statement_timeout", "'2s'"),
@@ -134,7 +138,7 @@ impl Session {
         }
         let idle_timeout = if self.is_shared() { "null::text" } else { DISABLE_IDLE_TIMEOUT };
         let sql = format!("select {idle_timeout}, {}", trust::IS_POWERFUL);
-        let (set, row) = join!(self.set(&all), self.query_one(&sql, &[], Duration::from_secs(10)));
+        let (set, row) = join!(biased; self.set(&all), self.query_one(&sql, &[]));
         set?;
         let row = row?;
         self.owner_check = row.field::<bool>(1)?.then(|| Box::new(OwnerCheck::new(trusted)));
@@ -167,29 +171,14 @@ impl Session {
 
     /// Runs one statement without a prepared name, so that it works behind poolers. Fails if the server refuses it, the
     /// session ends, or the deadline passes.
-    pub async fn query(
-        &self,
-        sql: &str,
-        params: &[(&(dyn ToSql + Sync), Type)],
-        deadline: Duration,
-    ) -> Result<Vec<Row>, Error> {
+    pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let guard = self.approve(sql, &types).await?;
-        self.run(&guard, sql, params, deadline).await
-    }
-
-    pub(super) async fn run(
-        &self,
-        begin: &str,
-        sql: &str,
-        params: &[(&(dyn ToSql + Sync), Type)],
-        deadline: Duration,
-    ) -> Result<Vec<Row>, Error> {
+        let begin = self.approve(sql, &types).await?;
         let run = async {
             // The plan comes first, because the statement must follow `begin` at once.
             let plan = self.plan(sql, params).await?;
             let rows = if self.is_shared() || !begin.is_empty() {
-                self.run_in_transaction(begin, sql, plan.as_ref(), params).await
+                self.run_in_transaction(&begin, sql, plan.as_ref(), params).await
             } else {
                 self.send(sql, plan.as_ref(), params).await
             };
@@ -201,11 +190,11 @@ impl Session {
                 && !is_limit(e)
             {
                 // The table may have changed.
-                plans.lock().unwrap_or_else(PoisonError::into_inner).remove(sql);
+                plans.lock().remove(sql);
             }
             rows
         };
-        timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))?.map_err(|e| self.reason(e))
+        timeout(DEADLINE, run).await.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e))
     }
 
     /// Plans each statement only once from now on. That's for a session that runs the same few again and again. Behind a
@@ -221,10 +210,10 @@ impl Session {
     async fn plan(
         &self,
         sql: &str,
-        params: &[(&(dyn ToSql + Sync), Type)],
+        params: &[Param<'_>],
     ) -> Result<Option<Statement>, tokio_postgres::Error> {
         let Some(plans) = &self.plans else { return Ok(None) };
-        let plans = || plans.lock().unwrap_or_else(PoisonError::into_inner);
+        let plans = || plans.lock();
         let known = plans().get(sql).cloned();
         if known.is_some() {
             return Ok(known);
@@ -239,7 +228,7 @@ impl Session {
         &self,
         sql: &str,
         plan: Option<&Statement>,
-        params: &[(&(dyn ToSql + Sync), Type)],
+        params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
         let Some(plan) = plan else { return self.client.query_typed(sql, params).await };
         let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
@@ -251,7 +240,7 @@ impl Session {
     pub async fn each_row(
         &self,
         sql: &str,
-        params: &[(&(dyn ToSql + Sync), Type)],
+        params: &[Param<'_>],
         max_pause: Duration,
         mut take: impl FnMut(&Row) -> Result<(), Error>,
     ) -> Result<(), Error> {
@@ -268,7 +257,7 @@ impl Session {
             }
             Ok(())
         };
-        let (begun, outcome) = join!(self.batch(&begin, max_pause), read);
+        let (begun, outcome) = join!(biased; self.batch(&begin, max_pause), read);
         let outcome = begun.and(outcome);
         if !outcome.as_ref().is_err_and(Error::is_session_lost) {
             self.batch("commit", max_pause).await?;
@@ -276,35 +265,16 @@ impl Session {
         outcome
     }
 
-    /// Runs one statement with a deadline well above the sampler's statement_timeout. The deadline matters only if the
-    /// server doesn't answer at all.
-    pub async fn rows(&self, sql: &str, params: &[(&(dyn ToSql + Sync), Type)]) -> Result<Vec<Row>, Error> {
-        self.query(sql, params, PROBE_DEADLINE).await
-    }
-
-    /// Runs a statement that returns one row, as [`Session::rows`] does.
-    pub async fn row(&self, sql: &str, params: &[(&(dyn ToSql + Sync), Type)]) -> Result<Row, Error> {
-        self.query_one(sql, params, PROBE_DEADLINE).await
-    }
-
-    pub async fn query_one(
-        &self,
-        sql: &str,
-        params: &[(&(dyn ToSql + Sync), Type)],
-        deadline: Duration,
-    ) -> Result<Row, Error> {
-        let rows = self.query(sql, params, deadline).await?;
+    pub async fn query_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
+        let rows = self.query(sql, params).await?;
         rows.into_iter().next().ok_or_else(|| {
             Error::Statement(Loss { sqlstate: Some("02000".into()), message: "no row came back".into() })
         })
     }
 
     pub async fn batch(&self, sql: &str, deadline: Duration) -> Result<(), Error> {
-        match timeout(deadline, self.client.batch_execute(sql)).await {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(e)) => Err(self.reason(e)),
-            Err(_) => Err(Error::Deadline(deadline)),
-        }
+        let done = timeout(deadline, self.client.batch_execute(sql)).await;
+        done.map_err(|_| Error::Deadline(deadline))?.map_err(|e| self.reason(e))
     }
 
     /// Number of statements that gave up because of a lock.
@@ -334,7 +304,10 @@ fn connection_closed() -> Loss {
     Loss { sqlstate: None, message: "the server closed the connection".to_owned() }
 }
 
-pub(super) const PROBE_DEADLINE: Duration = Duration::from_secs(10);
+/// Longest time that pgwake waits for a statement. Most limits on the server are shorter.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(10);
+/// A parameter and its type.
+pub(crate) type Param<'a> = (&'a (dyn ToSql + Sync), Type);
 const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
 async fn read_until_ended(
@@ -362,7 +335,7 @@ async fn read_messages(stream: &mut Messages, inbox: Option<&Inbox>) -> Option<L
                 }
             }
             Ok(AsyncMessage::Notice(n)) => {
-                tracing::debug!(code = n.code().code(), message = %clean(n.message()), "server notice");
+                log::debug!("server notice {}: {}", n.code().code(), n.message());
             }
             Ok(_) => {}
             Err(e) => return Some(loss_of(&e)),

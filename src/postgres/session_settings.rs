@@ -6,14 +6,13 @@
 //! (PgBouncer: "unsupported startup parameter"). If the option didn't arrive, each statement runs between BEGIN with SET
 //! LOCAL and COMMIT. Manual: "SET", "Customized Options"; PgBouncer: "SQL feature map for pooling modes".
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio_postgres::types::{ToSql, Type};
+use parking_lot::Mutex;
 use tokio_postgres::{Row, Statement};
 
 use super::error::Error;
-use super::{Purpose, Session};
+use super::{Param, Session};
 
 /// Start-up option that reaches the server only without a pooler.
 pub(super) const DIRECT_OPTION: &str = "-c pgwake.direct=on";
@@ -55,27 +54,18 @@ pub(super) fn is_option_refused(sqlstate: Option<&str>, text: &str) -> bool {
 /// Settings of one session, and whether it shares its backend.
 #[derive(Debug, Default)]
 pub(super) struct Bounds {
-    shared: bool,
-    purpose: Option<Purpose>,
+    pub(super) shared: bool,
     local: Mutex<Vec<(String, String)>>,
 }
 
 impl Bounds {
-    pub(super) fn new(shared: bool, purpose: Purpose) -> Self {
-        Self { shared, purpose: Some(purpose), local: Mutex::default() }
-    }
-
     /// `SET LOCAL` for each setting if the backend is shared, otherwise nothing.
     pub(super) fn set_local(&self) -> String {
         if !self.shared {
             return String::new();
         }
-        let local = self.local.lock().unwrap_or_else(PoisonError::into_inner);
+        let local = self.local.lock();
         as_sql("set local", local.iter().map(|(name, value)| (name.as_str(), value.as_str())))
-    }
-
-    fn begin(&self) -> &'static str {
-        if self.purpose == Some(Purpose::Stats) { "begin read only; " } else { "begin; " }
     }
 }
 
@@ -95,7 +85,7 @@ impl Session {
         if !self.bounds.shared {
             return self.batch(&as_sql("set", settings.iter().copied()), Duration::from_secs(10)).await;
         }
-        let mut local = self.bounds.local.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut local = self.bounds.local.lock();
         for (name, value) in settings {
             local.retain(|(known, _)| known != name);
             local.push(((*name).to_owned(), (*value).to_owned()));
@@ -109,10 +99,11 @@ impl Session {
         begin: &str,
         sql: &str,
         plan: Option<&Statement>,
-        params: &[(&(dyn ToSql + Sync), Type)],
+        params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
-        let begin = format!("{}{}{begin}", self.bounds.begin(), self.bounds.set_local());
-        let (begun, rows, ended) = futures_util::join!(
+        let begin = format!("begin; {}{begin}", self.bounds.set_local());
+        let (begun, rows, ended) = tokio::join!(
+            biased;
             self.client.batch_execute(&begin),
             self.send(sql, plan, params),
             self.client.batch_execute("commit")

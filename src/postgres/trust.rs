@@ -6,16 +6,16 @@
 //! and everything they depend on, must belong to trusted owners. Manual: "Rules and Privileges", "pg_locks".
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync;
 use tokio::time::timeout;
 
 use super::conninfo::TrustedOwners;
 use super::error::{Error, sqlstate};
 use super::prepared::{TextRow, in_parentheses, unique_name};
-use super::{PROBE_DEADLINE, Session};
+use super::{DEADLINE, Session};
 use crate::model::Loss;
 use crate::postgres::error::UntrustedOwner;
 use crate::text::{clean, qualified, quote_literal};
@@ -207,10 +207,6 @@ impl OwnerCheck {
     pub(super) fn new(trusted: TrustedOwners) -> Self {
         Self { trusted, ..Self::default() }
     }
-
-    fn approvals(&self) -> MutexGuard<'_, Approvals> {
-        self.approvals.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 /// Extracts the text of a failed guard from the server's message.
@@ -225,7 +221,7 @@ impl Session {
     pub(super) async fn approve(&self, sql: &str, types: &[&str]) -> Result<String, Error> {
         let Some(check) = &self.owner_check else { return Ok(String::new()) };
         {
-            let mut approvals = check.approvals();
+            let mut approvals = check.approvals.lock();
             let now = Instant::now();
             if approvals.valid_until <= Some(now) {
                 let (valid_until, wanted) =
@@ -239,7 +235,7 @@ impl Session {
         let name = unique_name();
         let parse = format!("prepare {name}{} as {sql}; deallocate {name}", in_parentheses(types));
         let read = format!("{}{parse}; {LOCKED_RELATIONS}", self.bounds.set_local());
-        let locked = self.query_simple(&read, PROBE_DEADLINE).await?;
+        let locked = self.query_simple(&read).await?;
         if locked.len() > 1000 {
             return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
         }
@@ -266,14 +262,14 @@ impl Session {
             self.ensure_owners_trusted(check, object, &object.relation).await?;
         }
         let guard: String = objects.into_iter().map(|object| object.guard).collect();
-        check.approvals().guards.insert(sql.to_owned(), guard.clone());
+        check.approvals.lock().guards.insert(sql.to_owned(), guard.clone());
         Ok(guard)
     }
 
     /// Makes sure that everything is checked again.
     pub fn forget_approvals(&self) {
         if let Some(check) = &self.owner_check {
-            check.approvals().valid_until = Some(Instant::now());
+            check.approvals.lock().valid_until = Some(Instant::now());
         }
     }
 
@@ -304,17 +300,15 @@ impl Session {
         refresh: bool,
     ) -> Result<Vec<Object>, Error> {
         {
-            let mut approvals = check.approvals();
+            let mut approvals = check.approvals.lock();
             if let Some(objects) = approvals.find(rows).filter(|_| !refresh) {
                 return Ok(objects);
             }
             approvals.wanted.extend(rows.iter().cloned());
         }
-        let _turn = timeout(PROBE_DEADLINE, check.turn.lock())
-            .await
-            .map_err(|_| Error::Deadline(PROBE_DEADLINE))?;
+        let _turn = timeout(DEADLINE, check.turn.lock()).await.map_err(|_| Error::Deadline(DEADLINE))?;
         let wanted = {
-            let mut approvals = check.approvals();
+            let mut approvals = check.approvals.lock();
             // Somebody else has asked for them meanwhile.
             let is_answered = rows.iter().all(|row| !approvals.wanted.contains(row));
             if let Some(objects) = approvals.find(rows).filter(|_| is_answered) {
@@ -330,13 +324,13 @@ impl Session {
             Err(e) if !e.is_session_lost() && wanted.len() > 1 => {
                 for row in rows {
                     let found = self.look_up(&BTreeSet::from([row.clone()])).await?;
-                    check.approvals().objects.extend(found);
+                    check.approvals.lock().objects.extend(found);
                 }
                 Vec::new()
             }
             found => found?,
         };
-        let mut approvals = check.approvals();
+        let mut approvals = check.approvals.lock();
         approvals.objects.extend(found);
         approvals.find(rows).ok_or_else(|| refusal(CHANGED))
     }
@@ -350,7 +344,7 @@ impl Session {
             asked.join(", "),
             OBJECTS.replace("{triggers}", TRIGGERS),
         );
-        let found = self.query_simple(&sql, PROBE_DEADLINE).await?;
+        let found = self.query_simple(&sql).await?;
         let object = |(nr, row): (usize, &String)| {
             let nr = nr.to_string();
             let object = Object::from_rows(found.iter().filter(|row| row.cell(0) == Some(&nr)))?;
@@ -373,8 +367,8 @@ impl Session {
                 continue;
             }
             // The next attempt looks it up again, because it may have a new owner.
-            check.approvals().objects.retain(|_, object| object.untrusted_owners.is_empty());
-            let mut refused = refused.lock().unwrap_or_else(PoisonError::into_inner);
+            check.approvals.lock().objects.retain(|_, object| object.untrusted_owners.is_empty());
+            let mut refused = refused.lock();
             refused.entry(owner.to_owned()).or_insert_with(|| untrusted.clone());
             return Err(Error::Untrusted(untrusted));
         }
@@ -383,7 +377,7 @@ impl Session {
 
     async fn identify_database(&self) -> Result<String, Error> {
         let sql = format!("{}{DATABASE_IDENTITY}", self.bounds.set_local());
-        let rows = self.query_simple(&sql, PROBE_DEADLINE).await?;
+        let rows = self.query_simple(&sql).await?;
         Ok(rows.first().and_then(|row| row.cell(0)).unwrap_or_default().to_owned())
     }
 
@@ -395,7 +389,7 @@ impl Session {
     /// Warnings about tables that aren't read because of their owner, one for each owner.
     pub fn left_out(&self) -> Vec<String> {
         let Some(check) = &self.owner_check else { return Vec::new() };
-        let refused = check.refused.lock().unwrap_or_else(PoisonError::into_inner);
+        let refused = check.refused.lock();
         refused.values().map(|owner| format!("not read: {owner}")).collect()
     }
 }

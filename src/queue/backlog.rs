@@ -9,12 +9,12 @@ use tokio_postgres::types::Type;
 
 use super::evidence::read_lockers;
 use super::missing_indexes::figures_of;
-use super::{Param, Queue, shown_id, used_params};
+use super::{Queue, shown_id, used_params};
 use crate::model::{
     ByType, Cause, Causes, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload,
     Percentiles, PlaceInLine, TableFacts, TypeCount,
 };
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::{clean, clean_block};
 
 const MAX_TYPES: i64 = 500;
@@ -56,7 +56,7 @@ impl Queue {
             figures_of(state).first().map_or(Ok(()), |figure| self.ensure_shown(*figure))?;
             return Ok(ByType::default());
         }
-        let rows = session.rows(sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
+        let rows = session.query(sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
         let seen: i64 = rows.first().map_or(Ok(0), |r| r.field(4))?;
         Ok(ByType {
             types: rows
@@ -84,7 +84,7 @@ impl Queue {
             figures_of(JobState::Failed).first().map_or(Ok(()), |figure| self.ensure_shown(*figure))?;
             return Ok(Causes::default());
         }
-        let rows = session.rows(sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
+        let rows = session.query(sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
         let seen = rows.first().map_or(Ok(None), |r| number(r, 6))?.unwrap_or(0);
         let cause = |r: &Row| {
             Ok(Cause {
@@ -124,14 +124,14 @@ impl Queue {
         if sql.is_empty() {
             return Err(Error::NotHere("this table has no payload".to_owned()));
         }
-        session.rows(sql, used_params(sql, &params)).await?.iter().map(job_row).collect()
+        session.query(sql, used_params(sql, &params)).await?.iter().map(job_row).collect()
     }
 
     /// Reads one job in full, with the beginning of its payload if requested.
     pub async fn job(&self, session: &Session, id: &str, payload: bool) -> Result<Option<JobFacts>, Error> {
         let sql = &self.inner.sql;
         let sql = if payload { &sql.job_with_payload } else { &sql.job };
-        let rows = session.rows(sql, &[(&id, Type::TEXT)]).await?;
+        let rows = session.query(sql, &[(&id, Type::TEXT)]).await?;
         let Some(r) = rows.first() else { return Ok(None) };
         Ok(Some(JobFacts {
             row: job_row(r)?,
@@ -161,7 +161,7 @@ impl Queue {
             Err(e) if e.is_about_a_row() => {}
             Err(e) => return Err(e),
         }
-        let rows = session.rows(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await?;
+        let rows = session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await?;
         rows.first().map(|row| row.field(0)).transpose()
     }
 
@@ -169,9 +169,9 @@ impl Queue {
     pub async fn place_in_line(&self, session: &Session, job: &JobRow) -> Result<PlaceInLine, Error> {
         let sql = &self.inner.sql;
         let lockers =
-            session.rows(&sql.job_lockers, &[(&1_i64, Type::INT8), (&job.id, Type::TEXT)]).await?;
+            session.query(&sql.job_lockers, &[(&1_i64, Type::INT8), (&job.id, Type::TEXT)]).await?;
         let params: [Param<'_>; 2] = [(&(AHEAD + 1), Type::INT8), (&job.due, Type::TIMESTAMPTZ)];
-        let ahead: i64 = session.rows(&sql.ahead, &params).await?.first().map_or(Ok(0), |r| r.field(0))?;
+        let ahead: i64 = session.query(&sql.ahead, &params).await?.first().map_or(Ok(0), |r| r.field(0))?;
         Ok(PlaceInLine {
             locked: read_lockers(&lockers)?,
             ahead: u64::try_from(ahead.min(AHEAD)).unwrap_or(0),
@@ -180,13 +180,10 @@ impl Queue {
     }
 
     /// Reads when and by whom one job was released by hand, newest first.
-    ///
-    /// # Errors
-    /// 42P01 if the schema `pgwake` doesn't exist.
     pub async fn releases_of(&self, session: &Session, id: &str) -> Result<Vec<PastRelease>, Error> {
         let params: [Param<'_>; 3] =
             [(&self.name(), Type::TEXT), (&id, Type::TEXT), (&RELEASES, Type::INT8)];
-        let rows = session.rows(PAST, &params).await?;
+        let rows = session.query(PAST, &params).await?;
         rows.iter()
             .map(|r| {
                 Ok(PastRelease {
@@ -200,12 +197,9 @@ impl Queue {
     }
 
     /// Reads the size, dead rows and vacuums of the table; `None` if it's a view or a foreign table.
-    ///
-    /// # Errors
-    /// 55P03 while another session has the table locked against readers.
     pub async fn table_facts(&self, session: &Session) -> Result<Option<TableFacts>, Error> {
         let relation = self.profile().relation();
-        let rows = session.rows(TABLE, &[(&relation, Type::TEXT)]).await?;
+        let rows = session.query(TABLE, &[(&relation, Type::TEXT)]).await?;
         let Some(r) = rows.first() else { return Ok(None) };
         if !r.field::<bool>(0)? {
             return Ok(None);

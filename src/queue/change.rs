@@ -3,9 +3,9 @@
 
 use tokio_postgres::types::Type;
 
-use super::{DEADLINE, Param, Queue, shown_id, used_params};
+use super::{Queue, shown_id, used_params};
 use crate::model::{JobAction, JobMatch, ShownJob};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Param, Session};
 
 /// Recorded with each action, if the schema has a table for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,19 +67,19 @@ impl Queue {
     pub async fn outcomes(&self, session: &Session, jobs: &[ShownJob]) -> Result<Outcomes, Error> {
         let ids: Vec<&str> = jobs.iter().map(|job| job.id.as_str()).collect();
         let sql = format!(
-            "select count(*) filter (where j.state in ('failed', 'scheduled')),\n       \
-                    count(*) filter (where j.state in ('ready', 'running'))\n\
+            "select count(*) filter (where j.state = 'failed' or j.state = 'scheduled' and j.due > now()),\n       \
+                    count(*) filter (where j.state in ('ready', 'running') or j.state = 'scheduled' and j.due <= now())\n\
              from unnest($1::text[]) wanted(id)\ncross join lateral (\n{}\n) j(state)",
             self.inner.sql.job.replace("$1", "wanted.id")
         );
-        let row = session.query_one(&sql, &[(&ids, Type::TEXT_ARRAY)], DEADLINE).await?;
+        let row = session.query_one(&sql, &[(&ids, Type::TEXT_ARRAY)]).await?;
         let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
         Ok(Outcomes { failed: number(0)?, waiting: number(1)? })
     }
 
     /// Finds one job for [`Queue::change`].
     pub async fn shown(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
-        let rows = session.query(&self.inner.sql.shown, &[(&id, Type::TEXT)], DEADLINE).await?;
+        let rows = session.query(&self.inner.sql.shown, &[(&id, Type::TEXT)]).await?;
         rows.first().map(shown).transpose()
     }
 
@@ -102,7 +102,7 @@ impl Queue {
             (&only.live, Type::BOOL),
         ];
         let (mut jobs, mut more) = (Vec::new(), false);
-        for row in session.query(sql, used_params(sql, &params), DEADLINE).await? {
+        for row in session.query(sql, used_params(sql, &params)).await? {
             if row.field(3)? {
                 jobs.push(shown(&row)?);
             }
@@ -137,7 +137,7 @@ impl Queue {
             (&change.audit.reason, Type::TEXT),
             (&name, Type::TEXT),
         ];
-        let row = session.query_one(sql, used_params(sql, &params), DEADLINE).await?;
+        let row = session.query_one(sql, used_params(sql, &params)).await?;
         let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
         Ok(Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? })
     }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
-use super::{DEADLINE, Param, Queue};
+use super::Queue;
 use crate::model::{Loss, ScanReason};
-use crate::postgres::{Arg, Error, Fields, Session, random_u64};
+use crate::postgres::{Arg, Error, Fields, Param, Session, random_u64};
 
 /// A claimed job, as the handler gets it.
 #[derive(Clone, Debug, PartialEq)]
@@ -155,7 +155,7 @@ impl Mark {
 
     /// The position this much earlier.
     #[must_use]
-    pub fn less(self, slack: Duration) -> Self {
+    pub fn earlier_by(self, slack: Duration) -> Self {
         Self(self.0 - slack.as_secs_f64())
     }
 }
@@ -228,7 +228,7 @@ impl Queue {
         sql: &str,
         args: &[Arg<'_>],
     ) -> Result<Claim, Error> {
-        let lines = session.query_prepared(sql, args, DEADLINE).await?;
+        let lines = session.query_prepared(sql, args).await?;
         let mut claim = Claim::default();
         let mut ordered = Vec::with_capacity(lines.len());
         for line in &lines {
@@ -252,7 +252,10 @@ impl Queue {
                     super::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),
                 },
                 max_attempts: line.number(6),
-                expires: line.number(7).and_then(from_epoch),
+                // `None` for infinity and dates that the calendar can't represent
+                expires: line
+                    .number(7)
+                    .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64)),
                 lease: Duration::ZERO,
                 was_expired: line.is_true(8),
                 timed: line.is_true(9),
@@ -306,7 +309,7 @@ impl Queue {
         };
         let small = Arg::Int(which.only_small.into());
         let args = [Arg::Float(from.0), Arg::Texts(&skipped), Arg::Texts(&types), small];
-        let lines = session.query_prepared(sql, &args, DEADLINE).await?;
+        let lines = session.query_prepared(sql, &args).await?;
         Ok(match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {
             None => Earliest::Nothing,
             Some(seconds) if seconds <= 0.0 => Earliest::DueNow,
@@ -321,12 +324,4 @@ pub(crate) fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
         return a.cmp(&b);
     }
     a.len().cmp(&b.len()).then_with(|| a.cmp(b))
-}
-
-/// Seconds since 1970 as a date; `None` for infinity and dates that the calendar can't represent.
-fn from_epoch(seconds: f64) -> Option<DateTime<Utc>> {
-    if !seconds.is_finite() {
-        return None;
-    }
-    DateTime::from_timestamp_micros((seconds * 1e6).round() as i64)
 }

@@ -15,9 +15,6 @@ const BY_ANY_INDEX: &[(&str, &str)] = &[
 impl Queue {
     /// Statements that add the missing indexes. Without them, each claim reads the whole table. The answer is the same for an
     /// empty table and a full one.
-    ///
-    /// # Errors
-    /// 55P03 while another session has the table locked.
     pub async fn missing_claim_indexes(&self, session: &Session) -> Result<Vec<String>, Error> {
         let p = self.profile();
         let (rel, id) = (p.relation(), p.id());

@@ -3,24 +3,26 @@
 use std::slice::from_ref;
 
 use futures_util::future::join_all;
-use futures_util::join;
+use tokio::join;
 use tokio_postgres::types::Type;
 
 use super::profile::{Profile, all_builtin};
-use super::{DEADLINE, Param, Problem, Queue, QueueError};
-use crate::postgres::{Error, Fields, Session};
+use super::{Problem, Queue, QueueError};
+use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
 
 /// Limit for the tables of one profile, because a library may create one for each queue.
 const MAX_TABLES: i64 = 50;
+/// The same if one of them was chosen by name.
+const MAX_SEARCHED: i64 = 10_000;
 
 /// $1 numbers of the profiles, $2 patterns of their tables, $3 their schemas or the empty text, $4 their columns,
-/// separated by line feeds, $5 limit for each profile. A table fits a profile if it has all its columns.
+/// separated by line feeds, $5 limits. A table fits a profile if it has all its columns.
 const FIND: &str = "\
 select f.nr, f.schema, f.name from (
-  select p.nr, n.nspname::text as schema, c.relname::text as name,
+  select p.nr, p.most, n.nspname::text as schema, c.relname::text as name,
          row_number() over (partition by p.nr order by n.nspname, c.relname) as place
-  from unnest($1::int4[], $2::text[], $3::text[], $4::text[]) p(nr, pattern, schema, columns)
+  from unnest($1::int4[], $2::text[], $3::text[], $4::text[], $5::int8[]) p(nr, pattern, schema, columns, most)
   join pg_class c on c.relname like p.pattern and c.relkind in ('r', 'p', 'f', 'v') and not c.relispartition
   join pg_namespace n on n.oid = c.relnamespace and (p.schema = '' or n.nspname = p.schema)
   where n.nspname !~ '^pg_(toast|temp)' and n.nspname not in ('pg_catalog', 'information_schema')
@@ -28,7 +30,7 @@ select f.nr, f.schema, f.name from (
       select from unnest(string_to_array(nullif(p.columns, ''), E'\\n')) k(name)
       where not exists (select from pg_attribute a
                         where a.attrelid = c.oid and a.attname = k.name and a.attnum > 0 and not a.attisdropped))
-) f where f.place <= $5
+) f where f.place <= f.most
 order by f.nr, f.place";
 
 /// Queues that `pgwake migrate --queue NAME` created, and whether they're outboxes. A renamed table has no functions with its
@@ -40,14 +42,14 @@ join pg_proc p on p.pronamespace = n.oid and p.proname in ('claim_' || c.relname
 where c.relkind = 'r' and c.relname ~ '^[a-z][a-z0-9_]*$'
 order by c.relname";
 
-/// Opens the queues of the given profiles, in their order. Without profiles, opens all that [`detect`] finds. A library's
+/// Opens the queues of the given profiles, in their order. Without profiles, opens all that exist. A library's
 /// profile opens every table of its kind.
 ///
 /// # Errors
 /// A profile that doesn't fit, or whose library isn't in this database.
 pub async fn open_all(session: &Session, profiles: &[Profile]) -> Result<Vec<Queue>, QueueError> {
     if profiles.is_empty() {
-        return detect(session).await;
+        return open_existing(session, all_builtin()).await;
     }
     if profiles.iter().all(|p| p.optional) {
         return open_existing(session, profiles.to_vec()).await;
@@ -80,15 +82,8 @@ async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<Result<Queu
     join_all(profiles.into_iter().map(|profile| Queue::open(session, profile))).await
 }
 
-/// Opens the queue of every built-in profile whose table exists, in order of the profiles.
-///
-/// # Errors
-/// The catalog can't be read, or a table of the schema `pgwake` can't be used. Tables elsewhere that only share a name
-/// with a profile's table are skipped.
-pub async fn detect(session: &Session) -> Result<Vec<Queue>, QueueError> {
-    open_existing(session, all_builtin()).await
-}
-
+/// Opens the queues whose table exists. Tables outside the schema `pgwake` that only share a name with a profile's table are
+/// skipped.
 async fn open_existing(session: &Session, profiles: Vec<Profile>) -> Result<Vec<Queue>, QueueError> {
     let mut queues = Vec::new();
     let mut refused = None;
@@ -112,6 +107,9 @@ async fn open_existing(session: &Session, profiles: Vec<Profile>) -> Result<Vec<
         }
     }
     let mut tables = tables?;
+    if chosen.is_some() && !queues.is_empty() {
+        tables.clear();
+    }
     tables.retain(|p| !queues.iter().any(|q: &Queue| q.profile().relation() == p.relation()));
     for opened in open_each(session, tables).await {
         match opened {
@@ -131,7 +129,7 @@ async fn open_existing(session: &Session, profiles: Vec<Profile>) -> Result<Vec<
 /// Profiles of the queues that people created with pgwake, or of the chosen one.
 async fn find_own(session: &Session, chosen: Option<&str>) -> Result<Vec<Profile>, Error> {
     let sql = format!("{OWN} limit {MAX_TABLES}");
-    let rows = session.query(&sql, &[], DEADLINE).await?;
+    let rows = session.query(&sql, &[]).await?;
     let mut found = Vec::new();
     for row in rows {
         let (name, is_outbox): (String, bool) = (row.field(0)?, row.field(1)?);
@@ -155,15 +153,18 @@ async fn find_tables(session: &Session, profiles: &[Profile]) -> Result<Vec<Prof
     let patterns: Vec<String> = profiles.iter().map(Profile::table_pattern).collect();
     let schemas: Vec<&str> = profiles.iter().map(|p| p.schema.as_str()).collect();
     let columns: Vec<String> = profiles.iter().map(|p| p.column_names().join("\n")).collect();
+    let is_searched = |p: &Profile| p.has_table_per_queue() && p.only_queue.is_some();
+    let limits: Vec<i64> =
+        profiles.iter().map(|p| if is_searched(p) { MAX_SEARCHED } else { MAX_TABLES }).collect();
     let params: [Param<'_>; 5] = [
         (&numbers, Type::INT4_ARRAY),
         (&patterns, Type::TEXT_ARRAY),
         (&schemas, Type::TEXT_ARRAY),
         (&columns, Type::TEXT_ARRAY),
-        (&MAX_TABLES, Type::INT8),
+        (&limits, Type::INT8_ARRAY),
     ];
     let mut found: Vec<(&Profile, Profile)> = Vec::new();
-    for row in session.query(FIND, &params, DEADLINE).await? {
+    for row in session.query(FIND, &params).await? {
         let (nr, schema, table): (i32, String, String) = (row.field(0)?, row.field(1)?, row.field(2)?);
         let Some(profile) = usize::try_from(nr).ok().and_then(|nr| profiles.get(nr)) else { continue };
         let Some(filled) = profile.for_table(&schema, &table) else { continue };

@@ -3,8 +3,8 @@
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
-use super::{DEADLINE, Param, Queue};
-use crate::postgres::{Error, Fields, Session};
+use super::Queue;
+use crate::postgres::{Error, Fields, Param, Session};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NewJob {
@@ -34,7 +34,7 @@ impl Queue {
             return Ok(false);
         };
         let sql = format!("select pg_notify($1, ({payload})::text)");
-        session.query(&sql, &[(&channel, Type::TEXT)], DEADLINE).await?;
+        session.query(&sql, &[(&channel, Type::TEXT)]).await?;
         Ok(true)
     }
 }
@@ -52,5 +52,5 @@ async fn add(session: &Session, sql: &str, jobs: &[NewJob]) -> Result<Vec<String
         (&run_ats, Type::TIMESTAMPTZ_ARRAY),
         (&idempotency_keys, Type::TEXT_ARRAY),
     ];
-    session.query(sql, &params, DEADLINE).await?.iter().map(|r| r.field(0)).collect()
+    session.query(sql, &params).await?.iter().map(|r| r.field(0)).collect()
 }

@@ -3,9 +3,9 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use super::{Param, Queue, used_params};
+use super::{Queue, used_params};
 use crate::model::{Inconsistent, LockedRows, NotifyTrigger, RowLocker};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
 
 const TRIGGERS: i64 = 50;
@@ -44,14 +44,14 @@ impl Queue {
             ));
         }
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.ready.0, Type::FLOAT8)];
-        read_lockers(&session.rows(sql, used_params(sql, &params)).await?)
+        read_lockers(&session.query(sql, used_params(sql, &params)).await?)
     }
 
     pub async fn inconsistent(&self, session: &Session, cap: i64) -> Result<Inconsistent, Error> {
         if self.profile().library.is_some() {
             return Err(Error::NotHere("not checked in another library's table".to_owned()));
         }
-        let rows = session.rows(&self.inner.sql.inconsistent, &[(&(cap + 1), Type::INT8)]).await?;
+        let rows = session.query(&self.inner.sql.inconsistent, &[(&(cap + 1), Type::INT8)]).await?;
         let at = |i: usize| rows.first().map_or(Ok(0), |r| r.field::<i64>(i));
         let (without, ever, parked) = (at(0)?, at(1)?, at(2)?);
         let p = self.profile();
@@ -63,7 +63,7 @@ impl Queue {
             (&p.columns.status, Type::TEXT),
             (&&known[..], Type::TEXT_ARRAY),
         ];
-        let states = session.rows(STATES, &params).await?;
+        let states = session.query(STATES, &params).await?;
         let number = |n: i64| u64::try_from(n.min(cap)).unwrap_or(0);
         Ok(Inconsistent {
             without_due: number(without),
@@ -93,7 +93,7 @@ impl Queue {
                    current_setting('TimeZone')";
         let names = self.profile().column_names();
         let relation = self.profile().relation();
-        let rows = session.rows(sql, &[(&relation, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await?;
+        let rows = session.query(sql, &[(&relation, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await?;
         let Some(row) = rows.first() else { return Ok((Vec::new(), String::new())) };
         Ok((row.field(0)?, clean(row.field(1)?)))
     }
@@ -101,7 +101,7 @@ impl Queue {
     pub async fn autovacuum_is_off(&self, session: &Session) -> Result<bool, Error> {
         let sql = "select coalesce(bool_or(case when o.option_name = 'autovacuum_enabled' then not o.option_value::boolean end), false)
                    from pg_class c, pg_options_to_table(c.reloptions) o where c.oid = to_regclass($1)";
-        let rows = session.rows(sql, &[(&self.profile().relation(), Type::TEXT)]).await?;
+        let rows = session.query(sql, &[(&self.profile().relation(), Type::TEXT)]).await?;
         rows.first().map_or(Ok(false), |r| r.field(0))
     }
 
@@ -126,7 +126,7 @@ impl Queue {
         let payload = p.columns.payload.as_deref().or(of_library).unwrap_or("");
         let params: [Param<'_>; 3] =
             [(&p.relation(), Type::TEXT), (&payload, Type::TEXT), (&TRIGGERS, Type::INT8)];
-        session.rows(NOTIFIERS, &params).await
+        session.query(NOTIFIERS, &params).await
     }
 }
 

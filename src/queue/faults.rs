@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use tokio_postgres::types::Type;
 
-use super::{DEADLINE, Param};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{DEADLINE, Error, Fields, Param, Session};
 use crate::text::{quote_ident, quote_literal};
 
 /// Creating a database copies a template, which is slow on a busy disk.
@@ -31,11 +30,11 @@ pub async fn listeners(session: &Session) -> Result<Vec<i32>, Error> {
                where datname = current_database() and right(application_name, 7) = '/listen'
                  and pid <> pg_backend_pid()
                order by pid limit 100";
-    session.query(sql, &[], DEADLINE).await?.iter().map(|row| row.field(0)).collect()
+    session.query(sql, &[]).await?.iter().map(|row| row.field(0)).collect()
 }
 
 pub async fn terminate_session(session: &Session, pid: i32) -> Result<bool, Error> {
-    session.query_one("select pg_terminate_backend($1)", &[(&pid, Type::INT4)], DEADLINE).await?.field(0)
+    session.query_one("select pg_terminate_backend($1)", &[(&pid, Type::INT4)]).await?.field(0)
 }
 
 /// Acts like a badly written listener: listens, then leaves a transaction open. Until that ends, the server keeps all
@@ -79,7 +78,7 @@ pub async fn run_for_long(session: &Session, sql: &str) -> Result<(), Error> {
 pub async fn lock_ready(session: &Session) -> Result<usize, Error> {
     session.batch(FOR_LONG, DEADLINE).await?;
     let ready = "select from pgwake.jobs where status = 'ready'";
-    let jobs = session.query(ready, &[], DEADLINE).await?.len();
+    let jobs = session.query(ready, &[]).await?.len();
     // Only `batch` leaves a transaction open: a powerful role runs each query in one of its own.
     let name = "set application_name = 'nightly-report'";
     session.batch(&format!("{name}; begin; {ready} for update"), DEADLINE).await?;
@@ -109,7 +108,7 @@ pub async fn start_deaf_listener(
 pub async fn notification_pages(session: &Session) -> Result<i64, Error> {
     // The queue has 2^20 pages of 8 kB.
     let sql = "select ceil(pg_notification_queue_usage() * 1048576)::int8";
-    session.query_one(sql, &[], DEADLINE).await?.field(0)
+    session.query_one(sql, &[]).await?.field(0)
 }
 
 /// Listens on a channel. [`Session::count_wakeups`] returns what arrived.
@@ -131,7 +130,7 @@ pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
         "update pgwake.jobs set run_at = run_at {sign} interval '1 day', locked_until = locked_until {sign} interval '1 day'
          where status in ('ready', 'running') and coalesce(locked_until, run_at) {is_there} now() + interval '12 hours'"
     );
-    session.query(&sql, &[], DEADLINE).await.map(drop)
+    session.query(&sql, &[]).await.map(drop)
 }
 
 /// Fills the server's notification queue: sends `n` notifications of almost the maximum length in one transaction. Each
@@ -139,7 +138,7 @@ pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
 pub async fn fill_queue(session: &Session, n: i64) -> Result<(), Error> {
     let sql =
         "select count(pg_notify('drill_ballast', rpad(i::text, 7900, '.'))) from generate_series(1, $1) i";
-    session.query(sql, &[(&n, Type::INT8)], DEADLINE).await.map(drop)
+    session.query(sql, &[(&n, Type::INT8)]).await.map(drop)
 }
 
 /// Adds jobs to `pgwake.jobs` one at a time, in one transaction, each with its own wake-up. Payloads are JSON text.
@@ -150,13 +149,13 @@ pub async fn enqueue_one_by_one(
 ) -> Result<(), Error> {
     let sql = "select count(pgwake.enqueue($1, p::jsonb)) from unnest($2::text[]) p";
     let args: [Param<'_>; 2] = [(&job_type, Type::TEXT), (&payloads, Type::TEXT_ARRAY)];
-    session.query(sql, &args, DEADLINE).await.map(drop)
+    session.query(sql, &args).await.map(drop)
 }
 
 pub async fn count_leased_by(session: &Session, holder: &str) -> Result<i64, Error> {
     let sql = "select (select count(*) from pgwake.jobs where locked_by = $1)
                     + (select count(*) from pgwake.outbox where locked_by = $1)";
-    session.query_one(sql, &[(&holder, Type::TEXT)], DEADLINE).await?.field(0)
+    session.query_one(sql, &[(&holder, Type::TEXT)]).await?.field(0)
 }
 
 /// Advisory lock for the gate. An arbitrary constant.
@@ -185,7 +184,7 @@ pub async fn count_waiting_at_gate(session: &Session) -> Result<i64, Error> {
     let sql = "select count(*) from pg_locks
                where locktype = 'advisory' and not granted
                  and database = (select oid from pg_database where datname = current_database())";
-    session.query_one(sql, &[], DEADLINE).await?.field(0)
+    session.query_one(sql, &[]).await?.field(0)
 }
 
 /// Opens the gate. Only the session that shut it can do this.
@@ -200,13 +199,13 @@ pub async fn seconds_idle(session: &Session) -> Result<Option<f64>, Error> {
                from pg_stat_activity
                where datname = current_database() and application_name ~ '/work( |$)'
                having count(*) > 0";
-    session.query(sql, &[], DEADLINE).await?.first().map_or(Ok(None), |row| row.field(0))
+    session.query(sql, &[]).await?.first().map_or(Ok(None), |row| row.field(0))
 }
 
 /// Makes all leases on `pgwake.jobs` expire now. Returns their number.
 pub async fn expire_leases(session: &Session) -> Result<usize, Error> {
     let sql = "update pgwake.jobs set locked_until = now() where status = 'running' returning id";
-    Ok(session.query(sql, &[], DEADLINE).await?.len())
+    Ok(session.query(sql, &[]).await?.len())
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -227,12 +226,12 @@ pub async fn create_effects(session: &Session) -> Result<(), Error> {
 pub async fn note_attempt(session: &Session, key: &str, succeeded: bool) -> Result<(), Error> {
     let sql = "with sent as (insert into drill.attempts (key) values ($1) returning key)
                insert into drill.effects select key from sent where $2 on conflict do nothing";
-    session.query(sql, &[(&key, Type::TEXT), (&succeeded, Type::BOOL)], DEADLINE).await.map(drop)
+    session.query(sql, &[(&key, Type::TEXT), (&succeeded, Type::BOOL)]).await.map(drop)
 }
 
 pub async fn count_effects(session: &Session) -> Result<EffectCount, Error> {
     let sql = "select (select count(*) from drill.attempts), (select count(*) from drill.effects)";
-    let row = session.query_one(sql, &[], DEADLINE).await?;
+    let row = session.query_one(sql, &[]).await?;
     let number = |i| row.field::<i64>(i).map(|n| u64::try_from(n).unwrap_or(0));
     Ok(EffectCount { attempted: number(0)?, applied: number(1)? })
 }

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use super::{DEADLINE, Queue};
+use super::Queue;
 use crate::model::Loss;
 use crate::postgres::{Arg, Error, Session, sqlstate};
 use crate::text::clean_block;
@@ -58,6 +58,8 @@ type Claims = [(String, String)];
 
 /// Longest error text that is stored, in characters.
 const MAX_ERROR: usize = 2000;
+/// For tables of other programs, whose column may be short.
+const SHORT_ERROR: usize = 200;
 
 /// Longest wait for a locked row before it is skipped: too short to notice, and far below deadlock_timeout (1 s).
 const LOCK_WAIT: Duration = Duration::from_millis(20);
@@ -99,12 +101,13 @@ impl Queue {
         let delays: Vec<f64> = failures.iter().map(|f| f.delay.as_secs_f64()).collect();
         let more = [Arg::Texts(&errors), Arg::Floats(&delays)];
         match self.finish(session, (sql, &self.inner.sql.still), &claims, &more).await {
-            // The database's encoding lacks a character. Recording the end matters more than the spelling of the error.
-            Err(e) if e.sqlstate() == Some(sqlstate::UNTRANSLATABLE) => {
-                let plain: Vec<String> = errors
-                    .iter()
-                    .map(|text| text.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect())
-                    .collect();
+            // The database's encoding lacks a character, or the column is short. Recording the end matters more than the error.
+            Err(e) if matches!(e.sqlstate(), Some(sqlstate::UNTRANSLATABLE | sqlstate::TOO_LONG)) => {
+                let most = if e.sqlstate() == Some(sqlstate::TOO_LONG) { SHORT_ERROR } else { MAX_ERROR };
+                let plain = |text: &&str| {
+                    text.chars().take(most).map(|c| if c.is_ascii() { c } else { '?' }).collect::<String>()
+                };
+                let plain: Vec<String> = errors.iter().map(plain).collect();
                 let plain: Vec<&str> = plain.iter().map(String::as_str).collect();
                 let more = [Arg::Texts(&plain), Arg::Floats(&delays)];
                 self.finish(session, (sql, &self.inner.sql.still), &claims, &more).await
@@ -147,7 +150,7 @@ impl Queue {
         }
         let (ids, tokens) = columns(claims);
         let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
-        match session.query_prepared_with(at_once, &pairs, DEADLINE, Some(LOCK_WAIT)).await {
+        match session.query_prepared_with(at_once, &pairs, Some(LOCK_WAIT)).await {
             Ok(lines) => {
                 let places: Vec<usize> = match lines.first().and_then(|line| line.cell(0)) {
                     Some("all") => (1..=claims.len()).collect(),
@@ -177,7 +180,7 @@ impl Queue {
         let (ids, tokens) = columns(claims);
         let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
         let args: Vec<Arg<'_>> = pairs.iter().chain(more).copied().collect();
-        let lines = session.query_prepared(sql, &args, DEADLINE).await?;
+        let lines = session.query_prepared(sql, &args).await?;
         let changed = lines.iter().filter_map(|line| Some((line.number(0)?, line.is_true(1))));
         self.sort_outcomes(session, still, claims, changed.collect()).await
     }
@@ -195,7 +198,7 @@ impl Queue {
         if changed.len() < claims.len() {
             let (ids, tokens) = columns(claims);
             let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
-            let lines = session.query_prepared(still, &pairs, DEADLINE).await?;
+            let lines = session.query_prepared(still, &pairs).await?;
             let locked: HashSet<_> =
                 lines.iter().filter_map(|line| claim_at(line.number(0)?, claims)).collect();
             let changed: HashSet<_> =

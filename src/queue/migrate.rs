@@ -4,11 +4,13 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use tokio::time::sleep;
+use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::detect::OWN;
-use super::{DEADLINE, Param};
-use crate::postgres::{Backoff, Error, Fields, Session, Used, sqlstate};
+use crate::model::locker_name;
+use crate::postgres::{Backoff, DEADLINE, Error, Fields, OLDEST_SERVER, Param, Session, Used, sqlstate};
+use crate::text::clean;
 
 struct Migration {
     version: i32,
@@ -41,7 +43,10 @@ migrations! {
     11 "pauses",
     12 "places",
     13 "due_wakeups",
+    14 "claims",
 }
+
+const SCHEMA: &str = "create schema if not exists pgwake";
 
 /// Creates the table of applied migrations.
 const HISTORY: &str = "create table if not exists pgwake.schema_history (
@@ -96,9 +101,7 @@ pub fn migration_script() -> String {
     let each = MIGRATIONS.iter().zip(migrations());
     let all: String =
         each.map(|(m, (file, sql))| format!("-- {file}\n\n{sql}\n\n{};\n\n", m.record())).collect();
-    format!(
-        "set search_path = pg_catalog, pg_temp;\ncreate schema if not exists pgwake;\n{HISTORY};\n\n{all}reset search_path;\n"
-    )
+    format!("set search_path = pg_catalog, pg_temp;\n{SCHEMA};\n{HISTORY};\n\n{all}reset search_path;\n")
 }
 
 /// Replaces characters that aren't ASCII. Only comments have them, but the server converts comments, too, and some
@@ -112,11 +115,8 @@ pub fn newest_version() -> i64 {
 }
 
 /// Reads the schema's version; 0 before the first migration.
-///
-/// # Errors
-/// 42P01 if the schema has no history.
 pub async fn schema_version(session: &Session) -> Result<i64, Error> {
-    let rows = session.rows("select max(version)::bigint from pgwake.schema_history", &[]).await?;
+    let rows = session.query("select max(version)::bigint from pgwake.schema_history", &[]).await?;
     Ok(rows.first().and_then(|r| r.get::<_, Option<i64>>(0)).unwrap_or(0))
 }
 
@@ -128,28 +128,52 @@ pub async fn migrate(session: &Session) -> Result<Migrated, Error> {
             "this connection goes through a pooler; connect to the server itself".to_owned(),
         ));
     }
+    let version = "select current_setting('server_version_num')::int / 10000";
+    if session.query_one(version, &[]).await?.field::<i32>(0)?.unsigned_abs() < OLDEST_SERVER {
+        return Err(Error::NotHere(format!(
+            "the server is too old; pgwake needs PostgreSQL {OLDEST_SERVER} or newer"
+        )));
+    }
     // The server releases this lock if the process dies. Don't wait for it inside a statement: the process that has the
     // lock may be building an index, which waits for all earlier statements, so each would wait for the other.
     let lock = [(&LOCK as _, Type::INT8)];
-    while !session.query_one("select pg_try_advisory_lock($1)", &lock, DEADLINE).await?.field::<bool>(0)? {
+    while !session.query_one("select pg_try_advisory_lock($1)", &lock).await?.field::<bool>(0)? {
         sleep(Duration::from_millis(100)).await;
     }
     session.set(&[("statement_timeout", "0"), ("lock_timeout", LOCK_TIMEOUT)]).await?;
     let outcome = run(session).await;
     let _ = session.set(&[("statement_timeout", "'15s'"), ("lock_timeout", "'5s'")]).await;
-    let _ = session.query("select pg_advisory_unlock($1)", &lock, DEADLINE).await;
+    let _ = session.query("select pg_advisory_unlock($1)", &lock).await;
     outcome
+}
+
+/// Names the sessions that a migration on the session `pid` waits for: they have locked something, have an old snapshot, or
+/// migrate themselves.
+pub async fn migration_blockers(session: &Session, pid: i32) -> Result<Vec<String>, Error> {
+    let sql = "select pid, application_name from pg_stat_activity
+               where pid not in ($1, pg_backend_pid()) and (pid = any ((select pg_blocking_pids($1))::int[]) or pid in (
+                   select pid from pg_locks where locktype = 'advisory' and granted and objsubid = 1
+                     and classid::bigint << 32 | objid::bigint = $2
+                     and database = (select oid from pg_database where datname = current_database())))
+               order by xact_start limit 10";
+    let rows = session.query(sql, &[(&pid, Type::INT4), (&LOCK, Type::INT8)]).await?;
+    let name = |row: &Row| Ok(locker_name(Some(row.field(0)?), None, &clean(row.field(1)?)));
+    rows.iter().map(name).collect()
 }
 
 /// Creates a queue of your own: like `jobs`, or like `outbox`. One that exists stays as it is.
 pub async fn create_queue(session: &Session, name: &str, like_outbox: bool) -> Result<(), Error> {
     let params: [Param<'_>; 2] = [(&name, Type::TEXT), (&like_outbox, Type::BOOL)];
-    session.query("select pgwake.create_queue($1, $2)", &params, DEADLINE).await.map(drop)
+    session.query("select pgwake.create_queue($1, $2)", &params).await.map(drop)
 }
 
 async fn run(session: &Session) -> Result<Migrated, Error> {
     session.ensure_trusted(Used::Schema("pgwake")).await?;
-    session.batch("create schema if not exists pgwake", DEADLINE).await?;
+    // Even if it exists, the server refuses this to a role that may not create schemas.
+    let exists = session.query_one("select to_regnamespace('pgwake') is not null", &[]).await?;
+    if !exists.field::<bool>(0)? {
+        session.batch(SCHEMA, DEADLINE).await?;
+    }
     session.batch(HISTORY, DEADLINE).await?;
     // also finds a schema that somebody else has just created
     session.ensure_trusted(Used::Written("pgwake.schema_history")).await?;
@@ -164,8 +188,8 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
     let (grouped, single): (Vec<_>, Vec<_>) = missing().partition(|m| m.version <= LAST_GROUPED);
     if !grouped.is_empty() {
         // The server runs a message with several statements as one transaction.
-        let all: String =
-            grouped.iter().map(|m| format!("{};\n{};\n", to_ascii(m.sql), m.record())).collect();
+        let each = grouped.iter().map(|m| format!("{};\n{};\n", to_ascii(m.sql), m.record()));
+        let all = each.collect::<String>().replace(SCHEMA, "");
         run_unless_locked(session, &all).await?;
     }
     for migration in single {
@@ -175,11 +199,11 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
                 run_for_own_queues(session, statement).await?;
             }
         }
+        if i64::from(migration.version) == newest_version() {
+            // Queues of your own get the new functions, too.
+            session.batch("select pgwake.renew_queues()", LONGEST).await?;
+        }
         session.batch(&migration.record(), DEADLINE).await?;
-    }
-    if at < newest_version() {
-        // Queues of your own get the new functions, too.
-        session.batch("select pgwake.renew_queues()", LONGEST).await?;
     }
     let applied = missing().map(|m| format!("V{} {}", m.version, m.name)).collect();
     Ok(Migrated { applied, version: schema_version(session).await? })
@@ -187,7 +211,7 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
 
 /// Repeats a statement for the queues of your own that are like its table.
 async fn run_for_own_queues(session: &Session, statement: &str) -> Result<(), Error> {
-    for row in session.query(OWN, &[], DEADLINE).await? {
+    for row in session.query(OWN, &[]).await? {
         let (name, is_outbox): (String, bool) = (row.field(0)?, row.field(1)?);
         let like = if is_outbox { "outbox" } else { "jobs" };
         if statement.contains(&format!("pgwake.{like}")) {
@@ -206,11 +230,6 @@ async fn run_unless_locked(session: &Session, statement: &str) -> Result<(), Err
                 if (e.sqlstate() == Some(sqlstate::LOCK_NOT_AVAILABLE) || e.is_retryable())
                     && pauses.attempts() < TRIES =>
             {
-                if pauses.attempts() == 2 {
-                    tracing::warn!(
-                        "another transaction has a table of schema pgwake locked; waiting until it ends"
-                    );
-                }
                 sleep(pauses.next_pause()).await;
             }
             outcome => return outcome,
@@ -246,6 +265,7 @@ mod tests {
         6_138_749_700_441_341_926,
         8_043_492_054_111_311_485,
         1_908_246_268_856_038_473,
+        3_802_999_046_374_847_111,
     ];
 
     #[test]

@@ -9,40 +9,27 @@ use futures_util::future::try_join_all;
 
 use super::explain::{AS_MONITOR, flaw, relations, sizes};
 use super::profile::Library;
-use crate::model::JobState;
+use crate::model::{JobState, Trouble, words};
 use crate::postgres::{Error, Session};
 
 /// Limit in the statements to explain, as for a capped count.
 const LIMIT: &str = "10001";
 
-/// A part of the screen whose statement may lack an index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Part {
-    Ready,
-    Scheduled,
-    Running,
-    Failed,
-    Expired,
-    Oldest,
-    Next,
-    Leases,
-    ReadyOrder,
-    ScheduledOrder,
-}
-
-impl Part {
-    /// Its key in a profile's `[index]`.
-    pub fn key(self) -> &'static str {
-        match self {
-            Self::Ready => "ready",
-            Self::Scheduled => "scheduled",
-            Self::Running => "running",
-            Self::Failed => "failed",
-            Self::Expired => "expired",
-            Self::Oldest | Self::ReadyOrder => "oldest",
-            Self::Next | Self::ScheduledOrder => "next",
-            Self::Leases => "leases",
-        }
+words! {
+    key:
+    /// A part of the screen whose statement may lack an index, with its key in a profile's `[index]`.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Part {
+        Ready = "ready",
+        Scheduled = "scheduled",
+        Running = "running",
+        Failed = "failed",
+        Expired = "expired",
+        Oldest = "oldest",
+        Next = "next",
+        Leases = "leases",
+        ReadyOrder = "oldest",
+        ScheduledOrder = "next",
     }
 }
 
@@ -51,6 +38,8 @@ pub struct MissingFigures {
     /// The library's table doesn't show this state.
     unknown: BTreeMap<Part, String>,
     unindexed: BTreeMap<Part, String>,
+    /// The table was locked, so it's unknown what lacks an index.
+    is_unchecked: bool,
 }
 
 impl MissingFigures {
@@ -67,7 +56,7 @@ impl MissingFigures {
     }
 
     pub(crate) fn has_same_indexes(&self, other: &Self) -> bool {
-        self.unindexed.keys().eq(other.unindexed.keys())
+        self.is_unchecked || self.unindexed.keys().eq(other.unindexed.keys())
     }
 
     pub fn all(&self) -> impl Iterator<Item = (Part, &str)> {
@@ -113,7 +102,14 @@ pub(super) async fn find_missing(
         let plan = session.explain(AS_MONITOR, sql, &[("int8", LIMIT)]).await?;
         Ok::<_, Error>((*figure, plan))
     }))
-    .await?;
+    .await;
+    let plans = match plans {
+        // A locked table mustn't keep the queue from opening, because the lock is only reported for open queues.
+        Err(e) if !e.is_session_lost() && matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
+            return Ok(MissingFigures { unknown, is_unchecked: true, ..MissingFigures::default() });
+        }
+        plans => plans?,
+    };
     let names: BTreeSet<_> = plans.iter().flat_map(|(_, plan)| relations(&plan[0]["Plan"])).collect();
     let sizes = sizes(session, &names).await?;
     let mut unindexed = BTreeMap::new();
@@ -124,5 +120,5 @@ pub(super) async fn find_missing(
             unindexed.insert(figure, format!("no index: {flaw}{todo}"));
         }
     }
-    Ok(MissingFigures { unknown, unindexed })
+    Ok(MissingFigures { unknown, unindexed, is_unchecked: false })
 }

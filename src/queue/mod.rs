@@ -30,18 +30,18 @@ mod undo;
 mod workers;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 pub use change::{Audit, Change, Changed, Outcomes};
 pub use check::CheckedStatement;
 pub(crate) use claim::compare_ids;
 pub use claim::{Claim, ClaimRequest, Earliest, Job, JobFilter, Mark};
-pub use detect::{detect, open_all};
+pub use detect::open_all;
 pub use enqueue::NewJob;
 pub use faults::*;
 pub use finish::{Failure, Finished, Giveback};
 pub use migrate::{
-    Migrated, create_queue, migrate, migration_script, migrations, newest_version, schema_version,
+    Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
+    schema_version,
 };
 pub use missing_indexes::{MissingFigures, Part};
 pub use moments::{MomentReader, ServerClock, ask_for_watchers, watch_workers, write_moments};
@@ -54,19 +54,13 @@ pub use suggest::read_table_shape;
 pub use undo::LostClaim;
 pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
 
-use tokio_postgres::types::{ToSql, Type};
-
 use crate::model::QueueFacts;
+use crate::postgres::Param;
 use crate::text::clean;
 use profile::{Library, Profile};
 
 /// SQL that creates one role for watching queues and one for acting on them, each with as few rights as possible.
 pub const ROLES: &str = include_str!("roles.sql");
-
-/// Longest time that the client waits for a statement.
-pub(crate) const DEADLINE: Duration = Duration::from_secs(10);
-
-type Param<'a> = (&'a (dyn ToSql + Sync), Type);
 
 /// The parameters that a statement uses. It needs fewer without an audit table.
 fn used_params<'a, 'b>(sql: &str, params: &'a [Param<'b>]) -> &'a [Param<'b>] {

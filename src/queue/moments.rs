@@ -5,12 +5,12 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, TimeDelta, Utc};
+use serde_json::Value;
 use tokio_postgres::types::{Json, Type};
 
-use super::{DEADLINE, Param};
-use crate::model::{Moment, Moments, Step, Who};
-use crate::postgres::{Error, Fields, Session, sqlstate};
-use crate::text::clean;
+use crate::model::{Moment, Moments, Who};
+use crate::postgres::{Error, Fields, Param, Session, sqlstate};
+use crate::text::{change_strings, clean};
 
 /// The advisory lock that dashboards share. An arbitrary constant; `pg_locks` shows it in two halves.
 const WATCH: i64 = 0x7067_7761_7463;
@@ -52,7 +52,7 @@ impl ServerClock {
 /// Returns the server's clock if a dashboard watches the workers of this database.
 pub async fn ask_for_watchers(session: &Session) -> Result<Option<ServerClock>, Error> {
     let sent = Instant::now();
-    let row = session.query_one(ASK, &[(&WATCH, Type::INT8)], DEADLINE).await?;
+    let row = session.query_one(ASK, &[(&WATCH, Type::INT8)]).await?;
     let read_at = sent + sent.elapsed() / 2;
     Ok(row.field::<Option<DateTime<Utc>>>(0)?.map(|time| ServerClock { read_at, time }))
 }
@@ -65,7 +65,7 @@ pub async fn write_moments(
 ) -> Result<(), Error> {
     let params: [Param<'_>; 3] =
         [(&worker, Type::TEXT), (&queue, Type::TEXT), (&Json(moments), Type::JSONB)];
-    match session.query(WRITE, &params, DEADLINE).await {
+    match session.query(WRITE, &params).await {
         // A schema before V9.
         Err(e) if e.sqlstate() != Some(sqlstate::UNDEFINED_COLUMN) => Err(e),
         _ => Ok(()),
@@ -74,7 +74,7 @@ pub async fn write_moments(
 
 /// Makes all workers of this database write their steps until the session ends.
 pub async fn watch_workers(session: &Session) -> Result<(), Error> {
-    session.query("select pg_advisory_lock_shared($1)", &[(&WATCH, Type::INT8)], DEADLINE).await.map(drop)
+    session.query("select pg_advisory_lock_shared($1)", &[(&WATCH, Type::INT8)]).await.map(drop)
 }
 
 /// Reads steps that are new to this reader.
@@ -87,33 +87,22 @@ pub struct MomentReader {
 
 impl MomentReader {
     pub async fn read(&mut self, session: &Session) -> Result<Vec<Moments>, Error> {
-        let rows = session.query(READ, &[(&self.since, Type::TIMESTAMPTZ)], DEADLINE).await?;
+        let rows = session.query(READ, &[(&self.since, Type::TIMESTAMPTZ)]).await?;
         let mut all = Vec::new();
         for row in rows {
             let (worker, queue): (String, String) = (clean(row.field(0)?), clean(row.field(1)?));
             self.since = self.since.max(row.field(3)?);
             // Another program may have written anything there.
-            let Ok(Json(mut moments)) = row.try_get::<_, Json<Vec<Moment>>>(2) else { continue };
+            let Ok(Json(mut steps)) = row.try_get::<_, Json<Value>>(2) else { continue };
+            change_strings(&mut steps, &|text| Some(clean(text)));
+            let Ok(mut moments) = serde_json::from_value::<Vec<Moment>>(steps) else { continue };
             let last = self.last.entry((queue.clone(), worker.clone())).or_default();
             moments.retain(|m| m.at > *last);
             *last = moments.iter().map(|m| m.at).fold(*last, DateTime::max);
-            moments.iter_mut().for_each(clean_step);
             if !moments.is_empty() {
                 all.push(Moments { queue, who: Who::Worker(worker), moments });
             }
         }
         Ok(all)
-    }
-}
-
-fn clean_step(moment: &mut Moment) {
-    match &mut moment.step {
-        Step::Did(text) => *text = clean(text),
-        Step::Claimed { id, job_type, .. } => (*id, *job_type) = (clean(id), clean(job_type)),
-        Step::Finished { id, how, .. } => {
-            *how = clean(how);
-            *id = id.as_deref().map(clean);
-        }
-        _ => {}
     }
 }

@@ -1,6 +1,6 @@
 //! Opens a queue: checks its profile against the catalog and builds its statements.
 
-use futures_util::join;
+use tokio::join;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
@@ -8,8 +8,8 @@ use super::missing_indexes::{MissingFigures, find_missing};
 use super::pauses::find_pauses;
 use super::profile::Profile;
 use super::sql::{LibraryBuilder, Statements, Types};
-use super::{DEADLINE, Inner, Param, Queue, ReadFrom};
-use crate::postgres::{Error, Fields, Session, Used};
+use super::{Inner, Queue, ReadFrom};
+use crate::postgres::{Error, Fields, Param, Session, Used};
 use crate::text::{channel_problem, clean, quote_ident, quote_literal};
 
 #[derive(Debug, thiserror::Error)]
@@ -41,10 +41,6 @@ pub enum Problem {
 }
 
 impl Problem {
-    pub fn is_denied(&self) -> bool {
-        matches!(self, Self::NoGrant { .. })
-    }
-
     pub fn is_absent(&self) -> bool {
         matches!(self, Self::Absent { .. } | Self::NotFound { .. })
     }
@@ -87,7 +83,7 @@ struct Table {
 impl Table {
     async fn find(session: &Session, profile: &mut Profile) -> Result<Self, QueueError> {
         let row = session
-            .query_one(CATALOG, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)], DEADLINE)
+            .query_one(CATALOG, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)])
             .await?;
         let table = Self {
             columns: row.field(7)?,
@@ -151,6 +147,8 @@ impl Table {
         Types {
             id: type_of(&profile.columns.id),
             status: type_of(&profile.columns.status),
+            job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),
+            key: type_of(profile.columns.key.as_deref().unwrap_or_default()),
             idempotency_key: type_of(profile.columns.idempotency_key.as_deref().unwrap_or_default()),
             integers: columns.filter(|(_, ty)| is_integer(ty)).map(|(name, _)| name.clone()).collect(),
             is_sql_ascii: self.is_sql_ascii,
@@ -171,7 +169,7 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
         return None;
     }
     let params: [Param<'_>; 2] = [(&profile.relation(), Type::TEXT), (&id, Type::TEXT)];
-    let row = session.query_one("select pg_get_serial_sequence($1, $2)", &params, DEADLINE).await.ok()?;
+    let row = session.query_one("select pg_get_serial_sequence($1, $2)", &params).await.ok()?;
     row.get(0)
 }
 
@@ -184,7 +182,7 @@ struct Extras {
 
 impl Extras {
     async fn find(session: &Session, profile: &Profile) -> Result<Self, Error> {
-        let rows = session.query(EXTRAS, &[], DEADLINE).await?;
+        let rows = session.query(EXTRAS, &[]).await?;
         let tables = rows.iter().map(|row| row.field(0)).collect::<Result<Vec<String>, _>>()?;
         let may_use = async |table: &str| {
             let name = format!("pgwake.{table}");
@@ -195,7 +193,7 @@ impl Extras {
             let relation = profile.relation();
             Ok::<_, Error>(
                 may_use("scratch").await
-                    && !session.query(sql, &[(&relation, Type::TEXT)], DEADLINE).await?.is_empty(),
+                    && !session.query(sql, &[(&relation, Type::TEXT)]).await?.is_empty(),
             )
         };
         let (audit, audit_actions, is_scratch) =
@@ -206,9 +204,6 @@ impl Extras {
 
 impl Queue {
     /// Checks every name of the profile against the catalog and builds its statements.
-    ///
-    /// # Errors
-    /// [`QueueError::Problem`] for a schema, table, column or grant that is missing.
     pub async fn open(session: &Session, mut profile: Profile) -> Result<Self, QueueError> {
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
@@ -263,7 +258,7 @@ const CHANNELS: usize = 64;
 /// The channels that a profile's query returns: the first, and the others.
 async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {
     let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS}");
-    let rows = match session.query(&sql, &[], DEADLINE).await {
+    let rows = match session.query(&sql, &[]).await {
         Err(e) if e.is_session_lost() => return Err(e),
         // Another version of the library keeps them elsewhere. Everything else can still be shown.
         Err(_) => return Ok((None, Vec::new())),

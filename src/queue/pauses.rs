@@ -4,9 +4,9 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::profile::{PausesSql, Profile};
-use super::{DEADLINE, Param, Queue, used_params};
+use super::{Queue, used_params};
 use crate::model::Pause;
-use crate::postgres::{Error, Fields, Session, Used};
+use crate::postgres::{Error, Fields, Param, Session, Used};
 use crate::text::{clean, quote_literal};
 
 /// Ready jobs that aren't paused: their number, whether there are more, and seconds since the oldest became due.
@@ -38,7 +38,7 @@ pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<
         },
     };
     let there = "select coalesce(has_table_privilege(to_regclass($1), 'select'), false)";
-    let may_read = session.query_one(there, &[(&sql.table, Type::TEXT)], DEADLINE).await.ok()?;
+    let may_read = session.query_one(there, &[(&sql.table, Type::TEXT)]).await.ok()?;
     let is_trusted = session.ensure_trusted(Used::Read(&sql.table)).await.is_ok();
     (may_read.get(0) && is_trusted).then_some(sql)
 }
@@ -73,7 +73,7 @@ impl Queue {
 
     async fn read_pauses(&self, session: &Session) -> Result<Vec<Row>, Error> {
         let sql = format!("{} order by 1 limit 1000", self.pauses_sql()?.list);
-        session.query(&sql, &[], DEADLINE).await
+        session.query(&sql, &[]).await
     }
 
     /// Pauses or resumes a type, or everything if it's empty. Returns whether that changed anything.
@@ -86,12 +86,12 @@ impl Queue {
         let sql = self.pauses_sql()?;
         let sql = if by.is_some() { &sql.pause } else { &sql.resume };
         let params: [Param<'_>; 2] = [(&job_type, Type::TEXT), (&by, Type::TEXT)];
-        Ok(!session.query(sql, used_params(sql, &params), DEADLINE).await?.is_empty())
+        Ok(!session.query(sql, used_params(sql, &params)).await?.is_empty())
     }
 
     /// Counts at most `cap` jobs.
     pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
-        let rows = session.rows(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
+        let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
         let row = rows.first().ok_or_else(|| Error::NotHere("not counted here".to_owned()))?;
         let (jobs, oldest, more): (i64, _, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
         Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest })

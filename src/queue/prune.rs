@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use super::Queue;
 use super::profile::Profile;
-use super::{DEADLINE, Queue};
 use crate::postgres::{Arg, Error, Session};
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -59,7 +59,7 @@ impl Queue {
             None => (&self.inner.sql.prune, &args[..2]),
             Some(_) => (&self.inner.sql.prune_after, &args[..]),
         };
-        let lines = session.query_prepared(sql, args, DEADLINE).await?;
+        let lines = session.query_prepared(sql, args).await?;
         let Some(line) = lines.first() else { return Ok(Pruned::default()) };
         Ok(Pruned {
             rows: line.number(0).unwrap_or(0),

@@ -6,9 +6,9 @@ use tokio_postgres::Row;
 use tokio_postgres::types::{FromSql, Type};
 
 use super::missing_indexes::Part;
-use super::{Param, Queue, ReadFrom, shown_id, used_params};
+use super::{Queue, ReadFrom, shown_id, used_params};
 use crate::model::Lease;
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Param, Session};
 
 /// Jobs per state: a number, and whether there are more than that. `None`: no index fits, see [`Queue::missing_figures`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -30,9 +30,11 @@ impl Queue {
         let ReadFrom { ready, leases } = self.read_from;
         let params: [Param<'_>; 3] =
             [(&(cap + 1), Type::INT8), (&ready.0, Type::FLOAT8), (&leases.0, Type::FLOAT8)];
-        let rows = session.rows(sql, used_params(sql, &params)).await?;
+        let rows = session.query(sql, used_params(sql, &params)).await?;
         let Some(row) = rows.first() else { return Ok(CappedCounts::default()) };
-        let at = |i: usize| Ok::<_, Error>(row.field::<Option<i64>>(i)?.map(|n| under_cap(n, cap)));
+        let at = |i: usize| {
+            Ok::<_, Error>(row.field::<Option<i64>>(i)?.map(|n| (n.min(cap).unsigned_abs(), n > cap)))
+        };
         // The last column says whether expired leases were counted only among the first running jobs.
         let more = if row.len() > 6 { row.field::<Option<bool>>(6)?.unwrap_or(false) } else { false };
         Ok(CappedCounts {
@@ -50,13 +52,13 @@ impl Queue {
         self.ensure_shown(Part::Oldest)?;
         let sql = &self.inner.sql.oldest_ready;
         let params: [Param<'_>; 1] = [(&self.read_from.ready.0, Type::FLOAT8)];
-        first(&session.rows(sql, used_params(sql, &params)).await?, 0)
+        first(&session.query(sql, used_params(sql, &params)).await?, 0)
     }
 
     /// Seconds until the next scheduled job is due; `None` if no job is scheduled.
     pub async fn next_scheduled(&self, session: &Session) -> Result<Option<f64>, Error> {
         self.ensure_shown(Part::Next)?;
-        first(&session.rows(&self.inner.sql.next_scheduled, &[]).await?, 0)
+        first(&session.query(&self.inner.sql.next_scheduled, &[]).await?, 0)
     }
 
     /// Reads at most `limit` leases, the earliest expiry first.
@@ -67,15 +69,12 @@ impl Queue {
         }
         let sql = &self.inner.sql.leases;
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
-        let rows = session.rows(sql, used_params(sql, &params)).await?;
+        let rows = session.query(sql, used_params(sql, &params)).await?;
         rows.iter().map(lease).collect()
     }
 
     /// A number that grows with each new job: the last value of the sequence behind the id or, for another library's table
     /// without a sequence, the inserted rows by the statistics. `None`: no job was ever added.
-    ///
-    /// # Errors
-    /// [`Error::NotHere`] if the id of a plain table has no sequence.
     pub async fn arrived(&self, session: &Session) -> Result<Option<i64>, Error> {
         let (sql, name) = match &self.inner.sequence {
             Some(sequence) => ("select pg_sequence_last_value($1::text::regclass)", sequence.clone()),
@@ -86,18 +85,13 @@ impl Queue {
             ),
             None => return Err(Error::NotHere("the id has no sequence".to_owned())),
         };
-        Ok(first(&session.rows(sql, &[(&name, Type::TEXT)]).await?, 0)?.flatten())
+        Ok(first(&session.query(sql, &[(&name, Type::TEXT)]).await?, 0)?.flatten())
     }
 
-    /// # Errors
-    /// The reason why a figure can't be shown.
+    /// Fails with the reason why a figure can't be shown.
     pub(super) fn ensure_shown(&self, figure: Part) -> Result<(), Error> {
         self.inner.missing.why(figure).map_or(Ok(()), |why| Err(Error::NotHere(why.to_owned())))
     }
-}
-
-fn under_cap(n: i64, cap: i64) -> (u64, bool) {
-    (u64::try_from(n.min(cap)).unwrap_or(0), n > cap)
 }
 
 fn first<'a, T: FromSql<'a>>(rows: &'a [Row], at: usize) -> Result<Option<T>, Error> {

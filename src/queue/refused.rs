@@ -2,10 +2,11 @@
 //! Otherwise one such job at the head of the queue would make every claim fail.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::{Claim, DEADLINE, Queue};
+use parking_lot::Mutex;
+
+use super::{Claim, Queue};
 use crate::postgres::{Arg, Error, Session};
 
 /// Time after which a skipped job is tried again, because somebody may have fixed it.
@@ -19,13 +20,13 @@ pub(super) struct Refused(Mutex<HashMap<String, Instant>>);
 
 impl Refused {
     pub(super) fn ids(&self) -> Vec<String> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.retain(|_, since| since.elapsed() < RETRY_AFTER);
         all.keys().cloned().collect()
     }
 
     fn add(&self, ids: impl Iterator<Item = String>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         for id in ids {
             if all.len() < MAX_SKIPPED {
                 all.insert(id, Instant::now());
@@ -58,7 +59,7 @@ impl Queue {
         while all.refused.len() < MAX_TRIED {
             let skip: Vec<&str> = skipped.iter().map(String::as_str).collect();
             let picked = [args[0], args[3], Arg::Texts(&skip), args[6], args[7]];
-            let picked = session.query_prepared(pick, &picked, DEADLINE).await?;
+            let picked = session.query_prepared(pick, &picked).await?;
             let ids: Vec<String> = picked.iter().filter_map(|l| l.cell(0).map(str::to_owned)).collect();
             for id in &ids {
                 let mut one = *args;
@@ -72,7 +73,7 @@ impl Queue {
                     }
                     Err(e) if e.is_about_a_row() => all.refused.push((id.clone(), e.loss())),
                     // Don't lose the jobs that were claimed already.
-                    Err(_) if !all.jobs.is_empty() => return Ok(all),
+                    Err(e) if !all.jobs.is_empty() && !e.is_session_lost() => return Ok(all),
                     Err(e) => return Err(e),
                 }
             }

@@ -2,7 +2,7 @@
 
 use tokio_postgres::types::Type;
 
-use super::{DEADLINE, Queue};
+use super::Queue;
 use crate::postgres::{Error, Fields, Session};
 
 /// Marks a queue as scratch. It must be empty, or marked already, because its jobs may be real work.
@@ -12,7 +12,7 @@ pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error>
     }
     let relation = queue.profile().relation();
     // One statement checks and marks, so no job can arrive in between.
-    let marked = session.query(&queue.inner.sql.mark_scratch, &[(&relation, Type::TEXT)], DEADLINE).await?;
+    let marked = session.query(&queue.inner.sql.mark_scratch, &[(&relation, Type::TEXT)]).await?;
     if marked.is_empty() {
         return Err(Error::NotHere(format!(
             "queue {} is not empty; only an empty queue can be marked as scratch, because practice handlers mark its \
@@ -36,7 +36,7 @@ impl Queue {
     /// counts are capped.
     pub async fn tally(&self, session: &Session) -> Result<Tally, Error> {
         let states = &self.inner.profile.states;
-        let rows = session.query(&self.inner.sql.tally, &[], DEADLINE).await?;
+        let rows = session.query(&self.inner.sql.tally, &[]).await?;
         let mut out = Tally::default();
         for row in rows {
             let (state, n): (String, i64) = (row.field(0)?, row.field(1)?);

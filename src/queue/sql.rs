@@ -20,9 +20,11 @@ pub(super) use library::LibraryBuilder;
 /// Facts from the catalog that decide how statements are written.
 #[derive(Clone, Debug)]
 pub(super) struct Types {
-    /// Type of the id column; the next two likewise.
+    /// Type of the id column; the next four likewise.
     pub id: String,
     pub status: String,
+    pub job_type: String,
+    pub key: String,
     pub idempotency_key: String,
     /// Names of the columns with a built-in integer type.
     pub integers: Vec<String>,
@@ -84,7 +86,7 @@ impl Statements {
     pub(super) fn for_plain(p: &Profile, types: &Types) -> (Self, Library) {
         let b = Builder { p, types };
         let l = b.as_library();
-        let (done, remove) = (b.update(&b.set_done()), b.delete());
+        let (done, remove) = (b.update(&b.set_done()), format!("delete from {} t using", p.relation()));
         let statements = Self {
             claim: b.claim(Only::Due, false),
             claim_types: b.claim(Only::Due, true),

@@ -5,7 +5,6 @@
 
 use tokio_postgres::types::Type;
 
-use super::DEADLINE;
 use crate::postgres::{Error, Fields, Session, Used};
 use crate::text::{clean, qualified, quote_ident};
 
@@ -57,7 +56,7 @@ order by a.attnum";
 
 /// Reads the columns of a table from the catalog. The name is written as in SQL. `None`: there's no such table.
 pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<TableShape>, Error> {
-    let rows = session.query(TABLE, &[(&name, Type::TEXT)], DEADLINE).await?;
+    let rows = session.query(TABLE, &[(&name, Type::TEXT)]).await?;
     let Some(row) = rows.first() else { return Ok(None) };
     let oid: i64 = row.field(0)?;
     let mut shape = TableShape {
@@ -66,7 +65,7 @@ pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<Ta
         key: row.field(3)?,
         ..TableShape::default()
     };
-    for row in session.query(COLUMNS, &[(&oid, Type::INT8), (&VALUES, Type::INT8)], DEADLINE).await? {
+    for row in session.query(COLUMNS, &[(&oid, Type::INT8), (&VALUES, Type::INT8)]).await? {
         let name: String = row.field(0)?;
         shape.columns.push((name.clone(), row.field(1)?));
         let values: Vec<String> = row.field(2)?;
@@ -87,7 +86,7 @@ pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<Ta
              join pg_attribute a on a.attrelid = d.adrelid and a.attnum = d.adnum
              where d.adrelid = $1::int8::oid and a.attname = $2 limit {VALUES}"
         );
-        let rows = session.query(&sql, &[(&oid, Type::INT8), (&status, Type::TEXT)], DEADLINE).await?;
+        let rows = session.query(&sql, &[(&oid, Type::INT8), (&status, Type::TEXT)]).await?;
         let values = rows.iter().filter_map(|row| row.text(0).transpose()).collect::<Result<_, _>>()?;
         shape.values.push((status, add_usual_states(values)));
     }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio_postgres::types::Type;
 
 use super::finish::columns;
-use super::{ClaimRequest, DEADLINE, Queue};
+use super::{ClaimRequest, Queue};
 use crate::postgres::{Arg, Error, Fields, Session};
 
 /// A claim whose answer got lost. The server may have run it, or may still do so.
@@ -36,9 +36,8 @@ impl Queue {
         let is_over = match lost.pid {
             Some(pid) => {
                 let age = lost.sent.elapsed().as_secs_f64();
-                let row = session
-                    .query_one(END_BACKEND, &[(&pid, Type::INT4), (&age, Type::FLOAT8)], DEADLINE)
-                    .await?;
+                let row =
+                    session.query_one(END_BACKEND, &[(&pid, Type::INT4), (&age, Type::FLOAT8)]).await?;
                 row.field::<i64>(0)? == 0
             }
             None => lost.sent.elapsed() > OVER_BEHIND_POOLER,
@@ -52,7 +51,7 @@ impl Queue {
             Arg::Float(lost.sent.elapsed().as_secs_f64()),
             Arg::Float(lost.request.lease.as_secs_f64()),
         ];
-        let lines = session.query_prepared(&self.inner.sql.undo_claim, &args, DEADLINE).await?;
+        let lines = session.query_prepared(&self.inner.sql.undo_claim, &args).await?;
         let jobs = lines.first().and_then(|line| line.number(0)).unwrap_or(0);
         Ok((jobs, is_over || jobs > 0))
     }

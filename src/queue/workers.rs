@@ -4,9 +4,8 @@ use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use super::{DEADLINE, Param};
 use crate::model::{BudgetState, Counters, Percentiles, WorkerRow};
-use crate::postgres::{Error, Fields, Session, sqlstate};
+use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::text::clean;
 
 const SWEEP: &str = "delete from pgwake.workers where seen_at < now() - interval '1 day'";
@@ -61,13 +60,13 @@ fn list_sql() -> String {
 
 /// Whether the table exists and this role may write to it. If so, also deletes old rows.
 pub async fn has_workers(session: &Session) -> Result<bool, Error> {
-    let sql = "select coalesce((select has_table_privilege(c.oid, 'insert') and has_table_privilege(c.oid, 'update')
+    let sql = "select coalesce((select has_table_privilege(c.oid, 'insert') and has_table_privilege(c.oid, 'update') and has_table_privilege(c.oid, 'select')
                  from pg_class c join pg_namespace n on n.oid = c.relnamespace
                  where n.nspname = 'pgwake' and c.relname = 'workers' and has_schema_privilege(n.oid, 'usage')), false)";
-    let may_write = session.query_one(sql, &[], DEADLINE).await?.field(0)?;
+    let may_write = session.query_one(sql, &[]).await?.field(0)?;
     if may_write {
         // It doesn't matter if this role may not delete.
-        let _ = session.query(SWEEP, &[], DEADLINE).await;
+        let _ = session.query(SWEEP, &[]).await;
     }
     Ok(may_write)
 }
@@ -89,7 +88,7 @@ pub async fn upsert_worker(session: &Session, w: &WorkerRow) -> Result<(), Error
         (&&counters[..], Type::INT8_ARRAY),
         (&times, Type::FLOAT8_ARRAY),
     ];
-    session.query(&upsert_sql(), &params, DEADLINE).await?;
+    session.query(&upsert_sql(), &params).await?;
     let backend = (!session.is_shared()).then(|| session.pid());
     let args: [Param<'_>; 4] = [
         (&w.name, Type::TEXT),
@@ -97,7 +96,7 @@ pub async fn upsert_worker(session: &Session, w: &WorkerRow) -> Result<(), Error
         (&w.types, Type::TEXT_ARRAY),
         (&backend, Type::INT4),
     ];
-    match session.query(IDENTITY, &args, DEADLINE).await {
+    match session.query(IDENTITY, &args).await {
         Err(e) if e.sqlstate() != Some(sqlstate::UNDEFINED_COLUMN) => Err(e),
         _ => Ok(()),
     }
@@ -107,15 +106,12 @@ pub async fn upsert_worker(session: &Session, w: &WorkerRow) -> Result<(), Error
 pub async fn delete_worker(session: &Session, name: &str, host: &str, pid: i32) -> Result<(), Error> {
     let sql = "delete from pgwake.workers where name = $1 and host = $2 and pid = $3";
     let params: [Param<'_>; 3] = [(&name, Type::TEXT), (&host, Type::TEXT), (&pid, Type::INT4)];
-    session.query(sql, &params, DEADLINE).await.map(drop)
+    session.query(sql, &params).await.map(drop)
 }
 
 /// Reads the workers of a queue that were seen in the last hour.
-///
-/// # Errors
-/// 42P01 if the schema `pgwake` doesn't exist.
 pub async fn workers(session: &Session, queue: &str) -> Result<Vec<WorkerRow>, Error> {
-    let rows = session.query(&list_sql(), &[(&queue, Type::TEXT)], DEADLINE).await?;
+    let rows = session.query(&list_sql(), &[(&queue, Type::TEXT)]).await?;
     rows.iter().map(worker).collect()
 }
 
@@ -154,13 +150,13 @@ pub struct Load {
 }
 
 pub async fn server_now(session: &Session) -> Result<DateTime<Utc>, Error> {
-    session.query_one("select clock_timestamp()", &[], DEADLINE).await?.field(0)
+    session.query_one("select clock_timestamp()", &[]).await?.field(0)
 }
 
 pub async fn read_load(session: &Session) -> Result<Load, Error> {
     let sql = "select pg_notification_queue_usage(),
                       (select count(*) from pg_stat_activity where backend_type = 'client backend'),
                       current_setting('max_connections')::bigint";
-    let row = session.query_one(sql, &[], DEADLINE).await?;
+    let row = session.query_one(sql, &[]).await?;
     Ok(Load { queue_usage: row.field(0)?, connections: row.field(1)?, max_connections: row.field(2)? })
 }

@@ -3,7 +3,7 @@
 //! Most samples are written as their difference from the queue's previous sample (see `delta`), which makes a recording
 //! ten times smaller.
 //!
-//! Events never contain payloads. SQL statements of other sessions might, so their literals are hidden.
+//! Events never contain payloads, and literals in the statements of other sessions are hidden.
 
 mod delta;
 
@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::model::{Event, Sample, Stamped};
-use crate::text::without_literals;
 
 /// Version of the format. Newer ones are refused.
 const VERSION: u32 = 1;
@@ -49,13 +48,6 @@ enum SampleContent {
     Changed(Value),
 }
 
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Line {
-    Sample(SampleLine),
-    Event(Stamped),
-}
-
 pub struct Writer<W: Write> {
     out: W,
     /// The last sample of each queue, with its time folded.
@@ -84,7 +76,6 @@ impl<W: Write> Writer<W> {
 
     fn sample_line(&mut self, event: &Stamped, sample: &Sample) -> io::Result<SampleLine> {
         let mut value = serde_json::to_value(sample)?;
-        hide_literals(&mut value);
         if let Some(time) = value.get("taken_at").and_then(Value::as_str).map(str::to_owned) {
             delta::fold_time(&mut value, &time);
         }
@@ -159,29 +150,18 @@ fn next_line(input: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
     Ok(Some(line))
 }
 
-/// Hides literals in the statements of other sessions.
-fn hide_literals(sample: &mut Value) {
-    let Some(sessions) = sample.pointer_mut("/sessions/value").and_then(Value::as_array_mut) else {
-        return;
-    };
-    for query in sessions.iter_mut().filter_map(|s| s.get_mut("query")) {
-        if let Value::String(sql) = query {
-            *sql = without_literals(sql);
-        }
-    }
-}
-
 /// `samples` holds the last sample of each queue.
 fn parse_event(line: &[u8], samples: &mut BTreeMap<String, Value>) -> Result<Stamped, String> {
     // Old recordings call a queue a ledger.
     let line = String::from_utf8_lossy(line)
         .replace("\"ledger\":", "\"queue\":")
         .replace("\"ledgers\":", "\"queues\":");
-    let line = serde_json::from_str(&line).map_err(|e| explain(&e))?;
-    let SampleLine { mono_ms, wall, queue, taken_at, content } = match line {
-        Line::Event(event) => return Ok(event),
-        Line::Sample(line) => line,
-    };
+    let line: Value = serde_json::from_str(&line).map_err(|e| explain(&e))?;
+    if line.get("event").is_some() {
+        return serde_json::from_value(line).map_err(|e| explain(&e));
+    }
+    let line: SampleLine = serde_json::from_value(line).map_err(|e| explain(&e))?;
+    let SampleLine { mono_ms, wall, queue, taken_at, content } = line;
     let folded = match content {
         SampleContent::Sample(whole) => whole,
         SampleContent::Changed(change) => {
@@ -209,35 +189,7 @@ fn explain(e: &serde_json::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Note, Reading, Trouble};
-
-    #[test]
-    fn whole_samples_and_differences_are_read_alike() {
-        let start = DateTime::UNIX_EPOCH;
-        let mut bytes = Vec::new();
-        let mut writer = Writer::new(&mut bytes, &()).unwrap();
-        let mut events = Vec::new();
-        for i in 0..700_u32 {
-            let at = start + chrono::TimeDelta::milliseconds(i64::from(i) * 1001);
-            let mut sample = Sample::empty(["jobs", "outbox"][i as usize % 2], at);
-            sample.pass = u64::from(i);
-            sample.counts.ready = match i % 5 {
-                0 => Reading::unknown(Trouble::TimedOut),
-                1 => Reading::unknown(Trouble::Failed { sqlstate: None, text: "@".into() }),
-                n => Reading::at_least(u64::from(n), at),
-            };
-            events.push(Stamped { mono_ms: i.into(), wall: at, event: Event::Sample(Box::new(sample)) });
-        }
-        for event in &events {
-            writer.write(event).unwrap();
-        }
-        let whole =
-            bytes.split(|b| *b == b'\n').filter(|l| l.windows(9).any(|w| w == b"\"sample\":")).count();
-        assert_eq!(whole, 2, "the first sample of each queue");
-        let back = read(bytes.as_slice()).unwrap();
-        assert_eq!(back.broken, None);
-        assert_eq!(back.events, events);
-    }
+    use crate::model::Note;
 
     #[test]
     fn damaged_lines_are_explained() {

@@ -29,7 +29,7 @@ pub(super) struct History {
     missing: MissingWorkers,
     /// Of the last seconds, oldest first.
     counts: Vec<JobCounts>,
-    last: Option<Sample>,
+    pub(super) last: Option<Sample>,
     low_mark: LowMark,
     /// Whether jobs waited although nothing ran, in the last [`IDLE_PERIOD`].
     idle_waits: VecDeque<(DateTime<Utc>, bool)>,
@@ -120,6 +120,7 @@ async fn ask_server(
     long: Duration,
     probe: Duration,
     needs_pins: bool,
+    lockers: &[i32],
 ) -> Result<ServerAnswers, Error> {
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     let (clock, usage, connections, summary, sessions, backends, pins) = join!(
@@ -127,7 +128,7 @@ async fn ask_server(
         probes::queue_usage(session),
         probes::connections(session),
         locks::summarize_locks(session, &relations),
-        locks::list_sessions(session, long, false),
+        locks::list_sessions(session, long, lockers, false),
         probes::backends(session),
         async { if needs_pins { Some(find_pins(session).await) } else { None } },
     );
@@ -148,7 +149,7 @@ async fn ask_server(
     };
     // a second round trip only if a session has or waits for an interesting lock
     if let Some(summary) = summary.value().filter(|s| s.notify || s.waits || s.tables) {
-        let ask = ask_locks(session, &relations, long, summary, &mut answers);
+        let ask = ask_locks(session, &relations, long, lockers, summary, &mut answers);
         answers.locks_ms = probes::measure(session, probe, ask).await.1;
     }
     Ok(answers)
@@ -158,6 +159,7 @@ async fn ask_locks(
     session: &Session,
     relations: &[String],
     long: Duration,
+    lockers: &[i32],
     summary: &LockSummary,
     ServerAnswers { clock, lock, sessions, tables, .. }: &mut ServerAnswers,
 ) {
@@ -169,7 +171,7 @@ async fn ask_locks(
         },
         async {
             if summary.waits || summary.notify {
-                *sessions = reading(locks::list_sessions(session, long, true).await, clock.now);
+                *sessions = reading(locks::list_sessions(session, long, lockers, true).await, clock.now);
             }
         },
         async {
@@ -193,6 +195,10 @@ pub(super) async fn run_pass(
     let start = |queue: &Queue| histories.get(queue.name()).map(|h| h.low_mark.start()).unwrap_or_default();
     let queues: Vec<Queue> = queues.iter().map(|queue| queue.reading_from(start(queue))).collect();
     let needs_pins = histories.values().any(|history| history.low_mark.needs_pins());
+    // Sessions that had locked due jobs in the last pass
+    let last = histories.values().filter_map(|history| history.last.as_ref());
+    let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
+    let lockers: Vec<i32> = locked.flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
     let ask = |queue: &Queue| {
         let is_slow = histories.get(queue.name()).is_some_and(|history| history.low_mark.is_slow());
         let cap = if is_slow { sampling.cap.min(SLOW_CAP) } else { sampling.cap };
@@ -204,7 +210,8 @@ pub(super) async fn run_pass(
         async move { ask_queue(session, &queue, &sampling, check_locks, is_paused).await }
     };
     let run = async {
-        join!(ask_server(session, &queues, long, probe, needs_pins), join_all(queues.iter().map(ask)))
+        let server = ask_server(session, &queues, long, probe, needs_pins, &lockers);
+        join!(server, join_all(queues.iter().map(ask)))
     };
     let ((server, answers), worked_ms) = probes::measure(session, probe, run).await;
     let server = server?;
@@ -419,7 +426,7 @@ fn build_sample(
     let flow = calculate_flow(&history.counts, &job_counts, &reported);
     history.counts.retain(|earlier| now - earlier.at < DONE_WINDOW);
     history.counts.push(job_counts);
-    let pauses = reading(answers.pauses, now);
+    let pauses = reading(answers.pauses, now).or_last(&last.pauses);
     if let Some(claimable) = answers.claimable.filter(|_| pauses.value().is_some_and(|all| !all.is_empty()))
     {
         let ready = match &claimable {
@@ -443,7 +450,7 @@ fn build_sample(
         pass: 0,
         taken_at: now,
         counts,
-        pauses: pauses.or_last(&last.pauses),
+        pauses,
         next_scheduled: reading(answers.next, now).or_last(&last.next_scheduled),
         vitals: build_vitals(oldest_ready, server, &workers, &reported.window, &last, now),
         // an unknown rate stays unknown, because the last one belongs to another interval

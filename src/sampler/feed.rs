@@ -4,8 +4,8 @@
 //! one channel are merged. If the reader is too slow, the oldest events are dropped and counted, mere messages first.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::model::{Event, Sink, WorkerEvent};
@@ -36,17 +36,12 @@ impl Feed {
     }
 
     pub fn try_next(&self) -> Option<Event> {
-        self.lock().events.pop_front()
+        self.queue.lock().events.pop_front()
     }
 
     /// Events dropped because the reader was too slow.
     pub fn dropped(&self) -> u64 {
-        self.lock().dropped
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, Queue> {
-        // every change is a single push or pop, so a panic elsewhere can't leave the queue half changed
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock().dropped
     }
 }
 
@@ -70,7 +65,7 @@ fn is_message(event: &Event) -> bool {
 impl Sink for Feed {
     fn emit(&self, event: Event) {
         {
-            let mut q = self.lock();
+            let mut q = self.queue.lock();
             match &event {
                 Event::Sample(new) => {
                     q.events.retain(|e| !matches!(e, Event::Sample(old) if old.queue == new.queue));

@@ -15,7 +15,8 @@ impl MissingWorkers {
     pub(super) fn update(&mut self, workers: &mut [WorkerRow], backends: &[(String, i32)]) {
         let before = std::mem::take(&mut self.0);
         for worker in workers {
-            let Some(pid) = worker.backend else { continue };
+            // Programs that use the SQL functions may take another session for each call.
+            let Some(pid) = worker.backend.filter(|_| !worker.uses_sql()) else { continue };
             // A worker that has just reconnected hasn't reported its new session yet.
             let is_there =
                 backends.iter().any(|(app, backend)| *backend == pid || is_session_of(app, &worker.name));
@@ -39,15 +40,12 @@ pub(super) fn group_by_holder(
     for lease in leases {
         let holder = by_name.entry(&lease.holder).or_insert_with(|| Holder {
             name: lease.holder.clone(),
-            held: 0,
-            expired: 0,
-            oldest_since: None,
-            next_expiry: None,
             heartbeat: workers.iter().filter(|w| w.name == lease.holder).map(|w| w.seen_at).max(),
             backend: backends
                 .iter()
                 .find(|(app, _)| is_session_of(app, &lease.holder))
                 .map(|(_, pid)| *pid),
+            ..Holder::default()
         });
         holder.held += 1;
         holder.expired += u64::from(lease.is_expired(now));

@@ -70,7 +70,7 @@ pub(super) async fn summarize_locks(session: &Session, relations: &[String]) -> 
                       from unnest($1::text[]) with ordinality as r(r, n) order by n)
          from pg_locks l"
     );
-    let row = session.row(&sql, &[(&relations, Type::TEXT_ARRAY)]).await?;
+    let row = session.query_one(&sql, &[(&relations, Type::TEXT_ARRAY)]).await?;
     Ok(LockSummary {
         notify: row.field(0)?,
         waits: row.field(1)?,
@@ -96,7 +96,7 @@ pub(super) async fn read_notify_lock(session: &Session) -> Result<NotifyLock, Er
          left join (select pid from l where granted limit 1) h on true
          left join pg_stat_activity a on a.pid = h.pid"
     );
-    let row = session.row(&sql, &[(&MAX_NOTIFY_WAITERS, Type::INT8), (&HIDDEN, Type::TEXT)]).await?;
+    let row = session.query_one(&sql, &[(&MAX_NOTIFY_WAITERS, Type::INT8), (&HIDDEN, Type::TEXT)]).await?;
     Ok(NotifyLock {
         holder: row.field(0)?,
         waiters: u64::try_from(row.field::<i64>(1)?).unwrap_or(0),
@@ -151,38 +151,40 @@ const WAITS_FOR: &str = "\
             || ' (' || w.mode || ')'
          else w.locktype || ' (' || w.mode || ')' end";
 
-/// Lists sessions with a long or idle transaction, probable listeners, and sessions that don't read the server's answers.
-/// With `with_waits`, it adds sessions that wait for a lock, and their blockers. Sessions of other databases are listed only
+/// Lists sessions with a long or idle transaction, those that have locked due jobs (`lockers`), probable listeners, and sessions
+/// that don't read the server's answers. With `with_waits`, it adds sessions that wait for a lock, and their blockers. Sessions of other databases are listed only
 /// if they affect this one: through the notification queue, the commit lock, or by blocking a session here. pgwake's own
 /// listeners are found by their application_name, because their last statement is a heartbeat and not LISTEN.
 pub(super) async fn list_sessions(
     session: &Session,
     long: Duration,
+    lockers: &[i32],
     with_waits: bool,
 ) -> Result<Vec<Listed>, Error> {
     let (long, idle) = (long.as_secs_f64(), IDLE.as_secs_f64());
-    let params: [(&(dyn ToSql + Sync), Type); 5] = [
+    let params: [(&(dyn ToSql + Sync), Type); 6] = [
         (&long, Type::FLOAT8),
         (&MAX_SESSIONS, Type::INT8),
         (&MAX_WAITS, Type::INT8),
         (&idle, Type::FLOAT8),
         (&HIDDEN, Type::TEXT),
+        (&lockers, Type::INT4_ARRAY),
     ];
-    session.rows(&sessions_sql(with_waits), &params).await?.iter().map(parse_session).collect()
+    session.query(&sessions_sql(with_waits), &params).await?.iter().map(parse_session).collect()
 }
 
 fn sessions_sql(with_waits: bool) -> String {
     let tables = if with_waits { wait_tables() } else { String::new() };
     let (blocks, columns, joins, more) = if with_waits {
         (
-            "exists (select from b where b.pid = a.pid)",
+            "or exists (select from b where b.pid = a.pid)",
             wait_columns(),
             "left join w on w.pid = s.pid left join n on n.pid = s.pid",
-            "or s.blocks or n.pid is not null or (w.pid is not null and s.is_here)",
+            "or n.pid is not null or (w.pid is not null and s.is_here)",
         )
     } else {
         (
-            "false",
+            "",
             "null::bool, false, s.backend_start, null::text, null::float8, null::int4[], null::text"
                 .to_owned(),
             "",
@@ -197,7 +199,7 @@ fn sessions_sql(with_waits: bool) -> String {
                   coalesce(wait_event = 'ClientWrite' and (xact_start is not null or backend_xmin is not null), false) as deaf,
                   coalesce(state like 'idle in transaction%' and state_change < now() - make_interval(secs => $4), false) as idle,
                   coalesce(xact_start < now() - make_interval(secs => $1), false) as long,
-                  datid = (select oid from here) as is_here, {blocks} as blocks
+                  datid = (select oid from here) as is_here, a.pid = any ($6) {blocks} as blocks
            from pg_stat_activity a where a.pid <> pg_backend_pid()
          )
          select s.pid, {user}, coalesce(nullif(s.application_name, ''), s.backend_type, ''), s.state,
@@ -207,7 +209,7 @@ fn sessions_sql(with_waits: bool) -> String {
                 s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}
          from s {joins}
          where (s.is_here and s.backend_type = 'client backend' and (s.long or s.listens or s.deaf or s.idle))
-            or (s.listens and s.long) or s.deaf {more}
+            or (s.listens and s.long) or s.deaf or s.blocks {more}
          order by s.xact_start nulls last, s.pid
          limit $2",
         // as bytes, because lower() fails for a statement in another encoding
@@ -278,7 +280,7 @@ pub(super) async fn list_table_locks(
         query = raw_text("a.query", MAX_QUERY_BYTES),
     );
     let rows =
-        session.rows(&sql, &[(&relations, Type::TEXT_ARRAY), (&MAX_TABLE_LOCKS, Type::INT8)]).await?;
+        session.query(&sql, &[(&relations, Type::TEXT_ARRAY), (&MAX_TABLE_LOCKS, Type::INT8)]).await?;
     let mut out = vec![Vec::new(); relations.len()];
     for row in &rows {
         let n = usize::try_from(row.field::<i64>(0)?).unwrap_or(0);

@@ -66,9 +66,9 @@ impl LowMark {
             self.back = (took < SLOW / 4).then_some(back * 2);
         }
         let back = self.back.map_or(SLACK, |back| back.max(SLACK));
-        let lowest = Mark::at(found.now).less(back);
+        let lowest = Mark::at(found.now).earlier_by(back);
         let mark = |first: Option<DateTime<Utc>>| {
-            let first = Mark::at(first.unwrap_or(found.now)).less(SLACK);
+            let first = Mark::at(first.unwrap_or(found.now)).earlier_by(SLACK);
             if self.back.is_some() { first.min(lowest) } else { first }
         };
         self.from = ReadFrom { ready: mark(found.first_ready), leases: mark(found.first_lease) };

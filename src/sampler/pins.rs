@@ -56,7 +56,7 @@ pub(super) async fn find_pins(session: &Session) -> Result<Vec<Pin>, Error> {
     // names and roles of other databases may be in another encoding
     let sql = SQL.replace("{name}", &raw_text("name", 512)).replace("{about}", &raw_text("about", 512));
     let sql = sql.replace("{order}", ORDER);
-    let rows = session.rows(&sql, &[(&MAX_PER_KIND, Type::INT8)]).await?;
+    let rows = session.query(&sql, &[(&MAX_PER_KIND, Type::INT8)]).await?;
     rows.iter()
         .map(|r| {
             Ok(Pin {

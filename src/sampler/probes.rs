@@ -32,7 +32,7 @@ pub(crate) async fn clock(session: &Session) -> Result<Clock, Error> {
                            and exists (select from pg_stat_wal_receiver) then 0
                       else extract(epoch from clock_timestamp() - pg_last_xact_replay_timestamp())::float8 end
                end";
-    let row = session.row(sql, &[]).await?;
+    let row = session.query_one(sql, &[]).await?;
     Ok(Clock { now: row.field(0)?, in_recovery: row.field(1)?, behind: row.field(2)? })
 }
 
@@ -43,6 +43,8 @@ pub(crate) async fn clock(session: &Session) -> Result<Clock, Error> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReadOnlyDefault {
     role_setting: Option<String>,
+    /// Whether that was set for this role, not for all. `None` without a setting.
+    is_for_role: Option<bool>,
     /// Value that RESET would restore.
     reset: String,
 }
@@ -52,26 +54,33 @@ impl ReadOnlyDefault {
     pub(crate) fn is_on(&self) -> bool {
         self.reset == "on"
     }
+
+    /// Whether it comes from a setting of this role. Others may still be able to write.
+    pub(crate) fn is_only_for_this_role(&self) -> bool {
+        self.is_on() && self.is_for_role == Some(true)
+    }
 }
 
 pub(crate) async fn read_only_default(session: &Session) -> Result<ReadOnlyDefault, Error> {
     let sql = "
-select (select split_part(one, '=', 2)
-        from pg_db_role_setting s cross join lateral unnest(s.setconfig) as one
-        where one like 'default\\_transaction\\_read\\_only=%'
-          and s.setdatabase in (0, (select oid from pg_database where datname = current_database()))
-          and s.setrole in (0, (select oid from pg_roles where rolname = session_user))
-        order by s.setrole <> 0 desc, s.setdatabase <> 0 desc limit 1),
-       (select reset_val from pg_settings where name = 'default_transaction_read_only')";
-    let row = session.row(sql, &[]).await?;
-    Ok(ReadOnlyDefault { role_setting: row.field(0)?, reset: row.field(1)? })
+select s.value, s.is_for_role, d.reset_val
+from (select reset_val from pg_settings where name = 'default_transaction_read_only') d
+left join lateral (
+  select split_part(one, '=', 2) as value, s.setrole <> 0 as is_for_role
+  from pg_db_role_setting s cross join lateral unnest(s.setconfig) as one
+  where one like 'default\\_transaction\\_read\\_only=%'
+    and s.setdatabase in (0, (select oid from pg_database where datname = current_database()))
+    and s.setrole in (0, (select oid from pg_roles where rolname = session_user))
+  order by s.setrole <> 0 desc, s.setdatabase <> 0 desc limit 1) s on true";
+    let row = session.query_one(sql, &[]).await?;
+    Ok(ReadOnlyDefault { role_setting: row.field(0)?, is_for_role: row.field(1)?, reset: row.field(2)? })
 }
 
 /// Reads the version as text and as number, and whether the server is a standby.
 pub(crate) async fn server(session: &Session) -> Result<(String, i32, bool), Error> {
     let sql = "select current_setting('server_version'), current_setting('server_version_num')::int,
                       pg_is_in_recovery()";
-    let row = session.row(sql, &[]).await?;
+    let row = session.query_one(sql, &[]).await?;
     let version: String = row.field(0)?;
     let short = version.split_whitespace().next().unwrap_or_default();
     Ok((clean(short), row.field(1)?, row.field(2)?))
@@ -90,7 +99,7 @@ pub(super) async fn measure<T>(
     run: impl Future<Output = T>,
 ) -> (T, f64) {
     let timeouts = session.lock_timeouts();
-    let (began, done, ended) = join!(queue::server_now(session), run, queue::server_now(session));
+    let (began, done, ended) = join!(biased; queue::server_now(session), run, queue::server_now(session));
     let waited = lock_limit(probe) * session.lock_timeouts().wrapping_sub(timeouts);
     // without an answer, the pass fails as well
     let worked = began.and_then(|began| Ok(ended? - began)).unwrap_or_default();
@@ -116,7 +125,7 @@ pub(crate) async fn set_limits(session: &Session, statement: u128, lock: u128) -
 
 /// Reads how full the server's notification queue is. The server also removes old entries then.
 pub(crate) async fn queue_usage(session: &Session) -> Result<f64, Error> {
-    session.row("select pg_notification_queue_usage()", &[]).await?.field(0)
+    session.query_one("select pg_notification_queue_usage()", &[]).await?.field(0)
 }
 
 /// Client sessions and max_connections, the sessions that are hidden from this role, and the age of the longest transaction.
@@ -126,7 +135,7 @@ pub(crate) type Connections = ((i64, i64), Hidden, Option<f64>);
 /// pg_read_all_stats, the type of other roles' backends is hidden, so those with a role and a database count as clients.
 pub(crate) async fn connections(session: &Session) -> Result<Connections, Error> {
     let row = session
-        .row(
+        .query_one(
             "select count(*) filter (where backend_type = 'client backend'
                            or (backend_type is null and usesysid is not null and datid is not null)),
                         current_setting('max_connections')::bigint,
@@ -146,7 +155,7 @@ pub(crate) async fn connections(session: &Session) -> Result<Connections, Error>
 /// pg_read_all_stats, the type of other roles' backends is hidden.
 pub(crate) async fn backends(session: &Session) -> Result<Vec<(String, i32)>, Error> {
     let rows = session
-        .rows(
+        .query(
             "select application_name, pid from pg_stat_activity
          where datname = current_database() and coalesce(backend_type, 'client backend') = 'client backend'
            and application_name <> ''

@@ -12,9 +12,10 @@ use tokio::time::{sleep, timeout};
 
 use super::fast::{Histories, run_pass};
 use super::probes::{self, ReadOnlyDefault};
+use super::standby;
 use crate::config::{Sampling, Thresholds};
-use crate::model::{Event, Link, Loss, Note, Reading, Role, Sample, Server, Sink, Trouble};
-use crate::postgres::{Backoff, Conninfo, Error, Purpose, Session};
+use crate::model::{Event, Link, Loss, Note, Reading, Role, Sample, Server, Sink, Trouble, WorkerRow};
+use crate::postgres::{Backoff, Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 
@@ -24,8 +25,10 @@ const MAX_STATEMENTS: u32 = 9;
 const EXTRA_TIME: Duration = Duration::from_secs(2);
 /// Passes between two checks whether the server is read-only, which cost more than a figure.
 const READ_ONLY_CHECK_EVERY: u64 = 2;
-/// Passes between two looks for indexes that have come or gone.
-const INDEX_CHECK_EVERY: u64 = 30;
+/// Passes between two looks for new queues, and for indexes that have come or gone.
+const CATALOG_CHECK_EVERY: u64 = 30;
+/// After an outage, workers may take this long to reconnect and to report again.
+const WORKERS_RETURN: Duration = Duration::from_secs(15);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -40,6 +43,14 @@ pub struct Setup {
     pub read_only: Option<String>,
 }
 
+impl Setup {
+    /// All known queues, with the default settings.
+    pub fn new(conninfo: Conninfo) -> Self {
+        let (sampling, thresholds) = (Sampling::default(), Thresholds::default());
+        Self { conninfo, profiles: Vec::new(), sampling, thresholds, read_only: None }
+    }
+}
+
 pub struct Sampler {
     setup: Setup,
     open: Opened,
@@ -50,6 +61,8 @@ pub struct Sampler {
     successful: u64,
     /// The session is lost, and that has been reported.
     is_lost: bool,
+    /// End of the last outage, and the server's time at the last sample before it.
+    outage: Option<(Instant, DateTime<Utc>)>,
     /// How long the last three passes took. The first two of the program don't count, because a new session has to fill its
     /// caches.
     recent_ms: [f64; 3],
@@ -66,6 +79,7 @@ impl Sampler {
             passes: 0,
             successful: 0,
             is_lost: false,
+            outage: None,
             recent_ms: [0.0; 3],
         })
     }
@@ -107,12 +121,24 @@ impl Sampler {
         for sample in &mut samples {
             sample.evidence.read_only = self.open.is_read_only(sample.taken_at);
             sample.cost.effective_ms = u64::try_from(effective.as_millis()).unwrap_or(u64::MAX);
+            // Nobody could report during an outage.
+            let is_silent = |w: &WorkerRow, before| {
+                let reported = WorkerRow { connected: None, ..w.clone() };
+                !w.is_alive(sample.taken_at) && reported.is_alive(before)
+            };
+            if let Some((back, before)) = self.outage
+                && back.elapsed() < WORKERS_RETURN
+                && sample.workers.current().is_some_and(|all| all.iter().any(|w| is_silent(w, before)))
+            {
+                let text = "they may still be reconnecting".to_owned();
+                sample.workers = Reading::unknown(Trouble::Failed { sqlstate: None, text });
+            }
         }
         self.open.ensure_same_role(in_recovery)?;
         access?;
         if checks_access {
-            let checks_indexes = self.passes.is_multiple_of(INDEX_CHECK_EVERY);
-            self.open.ensure_same_queues(self.known.len(), &self.setup.profiles, checks_indexes).await?;
+            let is_due = self.passes.is_multiple_of(CATALOG_CHECK_EVERY);
+            self.open.ensure_same_queues(self.known.len(), &self.setup.profiles, is_due).await?;
         }
         Ok(samples)
     }
@@ -143,6 +169,7 @@ impl Sampler {
             };
             let loss = loss_of(&error);
             if !std::mem::replace(&mut self.is_lost, true) {
+                self.outage.take_if(|(back, _)| back.elapsed() >= WORKERS_RETURN);
                 sink.emit(match error {
                     QueueError::Pg(Error::Changed(what)) => {
                         Event::Note(Note { warn: false, text: what.to_owned() })
@@ -160,9 +187,19 @@ impl Sampler {
         }
     }
 
-    async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
+    /// Opens a new session and looks for queues again.
+    pub async fn reopen(&mut self) -> Result<(), QueueError> {
         self.open = open_for_passes(&self.setup).await?;
+        Ok(())
+    }
+
+    async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
+        self.reopen().await?;
         self.is_lost = false;
+        // A second loss soon after the first belongs to the same outage.
+        let samples = self.histories.values().filter_map(|history| history.last.as_ref());
+        let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
+        self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
         self.known.extend(self.open.names());
         for name in self.known.iter().filter(|name| self.open.names().all(|n| n != **name)) {
@@ -189,11 +226,18 @@ impl Sampler {
         }
         loop {
             let began = Instant::now();
-            let samples = self.sample().await?;
-            self.successful += 1;
-            let pause = samples
-                .first()
-                .map_or(self.setup.sampling.interval, |s| Duration::from_millis(s.cost.effective_ms));
+            let (samples, pause) = match self.sample().await {
+                // The server is too busy even for its clock. The figures get old, but a new session wouldn't help.
+                Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) && self.successful > 0 => {
+                    (Vec::new(), self.stretch(began.elapsed().as_secs_f64() * 1e3))
+                }
+                samples => {
+                    let samples = samples?;
+                    self.successful += 1;
+                    let pause = samples.first().map(|s| Duration::from_millis(s.cost.effective_ms));
+                    (samples, pause.unwrap_or(self.setup.sampling.interval))
+                }
+            };
             for sample in samples {
                 sink.emit(Event::Sample(Box::new(sample)));
             }
@@ -265,16 +309,15 @@ impl Opened {
         self.queues.iter().map(|queue| queue.name().to_owned())
     }
 
-    /// Fails if a queue is back that was missing when the session started, `known` being the number of all known queues. With
-    /// `checks_indexes`, also if other figures lack an index than before.
+    /// Fails if there are more queues than when the session started, or if other figures lack an index. It looks if some of the
+    /// `known` queues were missing, or if it's due.
     pub(super) async fn ensure_same_queues(
         &self,
         known: usize,
         profiles: &[Profile],
-        checks_indexes: bool,
+        is_due: bool,
     ) -> Result<(), Error> {
-        let checks_indexes = checks_indexes && self.queues.iter().any(|q| q.profile().library.is_some());
-        if self.queues.len() >= known && !checks_indexes {
+        if self.queues.len() >= known && !is_due {
             return Ok(());
         }
         let has_changed = |now: &Queue| {
@@ -283,12 +326,8 @@ impl Opened {
             before.is_some_and(|before| !now.missing_figures().has_same_indexes(before.missing_figures()))
         };
         match queue::open_all(&self.session, profiles).await {
-            Ok(found) if self.queues.len() < known && found.len() > self.queues.len() => {
-                Err(Error::Changed("a missing queue is back"))
-            }
-            Ok(found) if checks_indexes && found.iter().any(has_changed) => {
-                Err(Error::Changed("the indexes have changed"))
-            }
+            Ok(found) if found.len() > self.queues.len() => Err(Error::Changed("there is another queue")),
+            Ok(found) if found.iter().any(has_changed) => Err(Error::Changed("the indexes have changed")),
             Err(QueueError::Pg(e)) if e.is_session_lost() => Err(e),
             _ => Ok(()),
         }
@@ -306,9 +345,10 @@ impl Opened {
     /// Whether new sessions can't write. The session is opened again after a change.
     fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
         match &self.read_only_default {
-            _ if self.server.role == Role::Standby => {
-                Reading::unknown(Trouble::NotHere("a standby accepts no writes".to_owned()))
-            }
+            _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
+            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotHere(
+                "this role is set to read-only, and others may not be".to_owned(),
+            )),
             Some(default) => Reading::exact(default.is_on(), at),
             None => Reading::default(),
         }

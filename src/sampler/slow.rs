@@ -37,12 +37,15 @@ const MAX_DONE: i64 = 1_000;
 /// Jobs are counted by type this often, or more rarely if that would take more than one part in [`COUNT_SHARE`] of the time.
 const COUNT_EVERY: Duration = Duration::from_secs(2);
 const COUNT_SHARE: u32 = 200;
+/// A new session also finds new queues.
+const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// Longest pause after a failed pass.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 pub struct SlowSampler {
     setup: Setup,
     open: Option<Opened>,
+    opened_at: Instant,
     /// Highest number of queues that have been found.
     known: usize,
     last: HashMap<String, Backlog>,
@@ -61,7 +64,15 @@ fn explains_too_much(backlog: &Backlog) -> bool {
 impl SlowSampler {
     pub fn new(setup: Setup) -> Self {
         let (counting_took, full_rest) = (Duration::ZERO, Duration::ZERO);
-        Self { setup, open: None, known: 0, last: HashMap::new(), counting_took, full_rest }
+        Self {
+            setup,
+            open: None,
+            opened_at: Instant::now(),
+            known: 0,
+            last: HashMap::new(),
+            counting_took,
+            full_rest,
+        }
     }
 
     pub async fn run(
@@ -114,6 +125,9 @@ impl SlowSampler {
     /// Counts the jobs by type, and reads the other figures only if `is_full`.
     async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
+        if is_full && self.opened_at.elapsed() > REOPEN_AFTER {
+            self.open = None;
+        }
         let asked = {
             let (known, profiles, last) = (self.known, self.setup.profiles.clone(), self.last.clone());
             let opened @ Opened { session, queues, .. } = self.open_session().await?;
@@ -272,6 +286,7 @@ impl SlowSampler {
         let opened = match self.open.take() {
             Some(there) => there,
             None => {
+                self.opened_at = Instant::now();
                 let opened = timeout(OPEN_DEADLINE, open(&self.setup)).await;
                 opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?
             }

@@ -25,6 +25,8 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
     let word = word.replace('-', "_").to_lowercase();
     known
         .into_iter()
+        // Such words never match. Skipping them avoids slow comparisons with very long input.
+        .filter(|k| word.len().abs_diff(k.len()) <= 4)
         .map(|k| (strsim::damerau_levenshtein(&word, &k.replace('-', "_")), k))
         .filter(|(distance, k)| *distance <= (k.len() / 3).clamp(1, 4))
         .min()

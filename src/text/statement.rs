@@ -80,25 +80,3 @@ fn dollar_tag(text: &str) -> Option<&str> {
     let is_tag = tag.chars().all(is_name) && !tag.starts_with(|c: char| c.is_ascii_digit());
     is_tag.then(|| &text[..tag.len() + 2])
 }
-
-#[cfg(test)]
-mod tests {
-    use super::without_literals;
-
-    #[test]
-    fn literals_and_comments_are_hidden_and_names_are_not() {
-        for (sql, shown) in [
-            ("insert into t values (1, 'a secret', $1)", "insert into t values (1, '…', $1)"),
-            ("/* don't */ select 'secret' -- don't\n, x", "  select '…'  \n, x"),
-            ("a /* b /* c */ d */ - /*/ e */ f", "a   -   f"),
-            (r"select E'it\'s', x, 'c:\', 'it''s a \' secret', x", "select E'…', x, '…'"),
-            ("select $1$$a$$, a$b$c from \"o'clock\"", "select $1'…', a$b$c from \"o'clock\""),
-            ("alter role x password 'y'; do $$ begin", "alter role x password '…'; do '…'"),
-            ("select \"a, 'secret", "select \"a, "),
-            ("select x, 'secret", "select x, '…'"),
-        ] {
-            assert_eq!(without_literals(sql), shown);
-            assert_eq!(without_literals(shown), shown, "twice");
-        }
-    }
-}

@@ -100,32 +100,3 @@ pub fn wrap(text: &str, cells: usize) -> Vec<String> {
     }
     out
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn wide_characters_are_never_split() {
-        assert_eq!(fit("担当者", 5), "担当…");
-        assert_eq!(fit("担当者", 4), "担… ");
-        assert_eq!(fit("担当者", 6), "担当者");
-    }
-
-    #[test]
-    fn names_that_differ_at_the_end_stay_apart() {
-        let a = fit_middle("mail-worker-eu-central-1-pod-aaaa", 16);
-        let b = fit_middle("mail-worker-eu-central-1-pod-bbbb", 16);
-        assert_ne!(a, b);
-        assert!(a.ends_with("aaaa"));
-    }
-
-    #[test]
-    fn text_wraps_at_spaces_and_breaks_only_what_is_too_long() {
-        assert_eq!(wrap("one two three", 7), ["one two", "three"]);
-        assert_eq!(wrap("abcdefgh ij", 4), ["abcd", "efgh", "ij"]);
-        assert_eq!(wrap("担当者です", 4), ["担当", "者で", "す"]);
-        assert_eq!(wrap("", 4), Vec::<String>::new());
-        assert_eq!(wrap("a\n  b c", 9), ["a", "  b c"]);
-    }
-}

@@ -8,8 +8,8 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 
 use super::paint::{self, Piece, level_symbol, pieces_width, shorten_middle};
-use super::state::{Playing, QueueState, Screen};
-use super::widgets::lease::whole_seconds;
+use super::state::{Msg, Playing, QueueState, Screen};
+use super::widgets::reading::whole_seconds;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding};
 use crate::diagnosis::{Level, is_server_wide};
@@ -211,7 +211,7 @@ fn sample_age(ui: Ui<'_>) -> Option<Piece> {
     let (age, cost) = (ui.app.sample_age(ui.now)?.as_secs_f64(), &ui.app.sample()?.cost);
     Some(if ui.app.is_stale(ui.now) {
         ui.piece(format!("▲ {} old", whole_seconds(age)), Role::Warn)
-    } else if cost.is_stretched() {
+    } else if cost.effective_ms * 2 > cost.interval_ms * 3 {
         let seconds = cost.effective_ms as f64 / 1e3;
         let every = if seconds < 1.0 { crate::text::age(seconds) } else { whole_seconds(seconds) };
         ui.piece(format!("▲ sampled every {every}"), Role::Warn)
@@ -254,7 +254,7 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             buf.set_style(area, ui.style(Role::Selection));
         }
         if let Some(key) = binding.keys.first() {
-            ui.zones.borrow_mut().add_key(area, *key);
+            ui.zones.borrow_mut().add(area, Msg::Key(*key));
         }
     }
 }

@@ -3,9 +3,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::paint::{self, Piece};
+use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Screen, operate};
+use super::state::{Msg, Screen, operate};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Scope};
@@ -37,7 +37,7 @@ fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, 
     for hint in hints {
         let x = area.x + paint::pieces_width(&pieces) as u16;
         if let Some(key) = hint.binding.keys.first() {
-            ui.zones.borrow_mut().add_key(Rect { x, width: hint.cells() as u16 - 2, ..area }, *key);
+            ui.zones.borrow_mut().add(Rect { x, width: hint.cells() as u16 - 2, ..area }, Msg::Key(*key));
         }
         pieces.push(ui.piece(&hint.keys, Role::Key));
         pieces.push(ui.piece(format!(" {}  ", hint.word), Role::Dim));
@@ -161,7 +161,11 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         return;
     }
     let hints = ui.app.keys().iter().filter(|b| is_offered(ui, b)).map(|b| footer_hint(ui, b)).collect();
-    let why = ui.app.read_only().map(|why| ui.piece(format!("read only: {why}  "), Role::Warn));
+    let why = ui.app.read_only().map(|why| {
+        // it must leave room for the keys
+        let why = shorten(&why, usize::from(area.width / 3));
+        ui.piece(format!("read only: {why}  "), Role::Warn)
+    });
     let pieces = std::iter::once(ui.piece(" ", Role::Text)).chain(why).collect();
     draw_hints(ui, buf, area, pieces, hints);
 }

@@ -55,7 +55,8 @@ pub fn draw_zones(frame: &mut Frame<'_>, app: &App, now: Now, theme: &Theme) -> 
     let zones = RefCell::default();
     draw_all(frame, Ui { app, now, theme, zones: &zones });
     // a dialog takes no clicks, so that nothing is confirmed by accident
-    if app.dialog().is_some() { Zones::default() } else { zones.into_inner() }
+    let zones = zones.into_inner();
+    if app.dialog().is_some() { zones.without_clicks() } else { zones }
 }
 
 fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {

@@ -1,7 +1,9 @@
 //! Drawing primitives: text, lines and panels. They clip at the edge and never panic.
 
+use std::borrow::Cow;
+
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 use ratatui::style::{Color, Style};
 use ratatui::widgets::{Block, BorderType, Clear, Padding, Widget};
 
@@ -14,16 +16,13 @@ pub(super) type Piece = (String, Style);
 
 /// Writes `text` at (x, y), at most `cells` wide; gives back the column after it.
 pub(super) fn draw_text(buf: &mut Buffer, x: u16, y: u16, cells: u16, text: &str, style: Style) -> u16 {
-    let area = buf.area;
-    if y < area.y || y >= area.bottom() || x < area.x || x >= area.right() {
+    if !buf.area.contains(Position::new(x, y)) {
         return x;
     }
-    let cells = cells.min(area.right() - x);
-    if width(text) > usize::from(cells) {
-        let cut = fit(text, usize::from(cells));
-        return buf.set_stringn(x, y, cut, usize::from(cells), style).0;
-    }
-    buf.set_stringn(x, y, text, usize::from(cells), style).0
+    let cells = usize::from(cells.min(buf.area.right() - x));
+    // most texts fit, and they aren't copied
+    let text = if width(text) > cells { Cow::Owned(fit(text, cells)) } else { Cow::Borrowed(text) };
+    buf.set_stringn(x, y, text, cells, style).0
 }
 
 /// Writes pieces one after the other within `cells`; gives back the column after them.
@@ -116,23 +115,9 @@ pub(super) fn clear(buf: &mut Buffer, area: Rect) {
 
 /// Replaces everything beyond ASCII: frames and symbols by similar characters, other text by `?`.
 pub(super) fn to_ascii(buf: &mut Buffer) {
-    let area = buf.area;
-    for y in area.y..area.bottom() {
-        let mut wide = 0;
-        for x in area.x..area.right() {
-            let Some(cell) = buf.cell_mut((x, y)) else { continue };
-            if wide > 0 {
-                wide -= 1;
-                cell.set_symbol(" ");
-                continue;
-            }
-            if cell.symbol().is_ascii() {
-                continue;
-            }
-            wide = width(cell.symbol()).saturating_sub(1);
-            let symbol = ascii_for(cell.symbol());
-            cell.set_symbol(symbol);
-        }
+    for cell in buf.content.iter_mut().filter(|cell| !cell.symbol().is_ascii()) {
+        let symbol = ascii_for(cell.symbol());
+        cell.set_symbol(symbol);
     }
 }
 

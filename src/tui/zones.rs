@@ -1,10 +1,9 @@
-//! Clickable areas of a frame.
+//! Clickable areas of a frame, and how far its popup scrolls.
 
 use ratatui::layout::{Position, Rect};
 
 use super::state::Msg;
 use super::state::lists::List;
-use crate::config::keys::Key;
 
 #[derive(Clone, Debug, Default)]
 pub struct Zones {
@@ -12,6 +11,8 @@ pub struct Zones {
     lists: Vec<(List, Rect, usize, usize)>,
     /// Heads of columns, keys in the footer, tabs.
     spots: Vec<(Rect, Msg)>,
+    /// Where the text of the open popup ends: nothing more appears below this first row.
+    pub last_top: usize,
 }
 
 impl Zones {
@@ -19,12 +20,12 @@ impl Zones {
         self.lists.push((list, area, top, len));
     }
 
-    pub(super) fn add_head(&mut self, area: Rect, list: List, column: usize) {
-        self.spots.push((area, Msg::Head(list, column)));
+    pub(super) fn add(&mut self, area: Rect, msg: Msg) {
+        self.spots.push((area, msg));
     }
 
-    pub(super) fn add_key(&mut self, area: Rect, key: Key) {
-        self.spots.push((area, Msg::Key(key)));
+    pub(super) fn without_clicks(self) -> Self {
+        Self { last_top: self.last_top, ..Self::default() }
     }
 
     pub fn click(&self, column: u16, row: u16) -> Option<Msg> {

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use super::handler::Handler;
+use super::inflight::Stage;
 use super::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use super::scan::ServedQueue;
-use super::sessions::{Answer, HeadCheck, Outcome, SentClaim, SessionId, SessionSlot};
-use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, WorkerEvent};
-use crate::postgres::{Backoff, Error, sqlstate};
+use super::sessions::{HeadCheck, Outcome, SentClaim, SessionId, SessionSlot};
+use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
+use crate::postgres::{Backoff, Error};
 use crate::queue::{self, Claim, ClaimRequest, Earliest, JobFilter, Mark};
 
 /// How far to claim ahead: only jobs that a handler will probably start within this time and within this part of their
@@ -19,10 +19,12 @@ const AHEAD_OF_LEASE: u32 = 10;
 const SKIP_TYPE: Duration = Duration::from_secs(300);
 const MOST_SKIPPED: usize = 1000;
 
-impl<H: Handler> Run<H> {
+impl Run {
     /// Sends claims for the queues that are being drained, on all free sessions, so that handlers don't wait for jobs
     /// while there's a backlog.
     pub(super) async fn send_claims(&mut self, now: Instant) {
+        // Opens the next window, even if nothing can be claimed now.
+        self.budget.left(now);
         while let Some(at) = self.next_queue() {
             let is_free = |slot: &SessionSlot| slot.session.is_some() && !slot.claiming;
             let Some(slot) = self.slots.iter().position(is_free) else { return };
@@ -49,10 +51,10 @@ impl<H: Handler> Run<H> {
             self.turn = at + 1;
             let sent = self.new_claim(at, limit, (!session.is_shared()).then(|| session.pid()));
             let queue = self.served[at].queue.clone();
-            self.pending.spawn(async move {
+            self.answers.add(id, async move {
                 let outcome = queue.claim_request(&session, &sent.request).await;
                 let took = sent.sent_at.elapsed();
-                Answer { session: id, outcome: Outcome::Claimed(sent, took, outcome) }
+                Outcome::Claimed(sent, took, outcome)
             });
         }
     }
@@ -129,6 +131,9 @@ impl<H: Handler> Run<H> {
         let claim = match outcome {
             Ok(claim) => claim,
             Err(error) => {
+                if let (Error::Deadline(_), Some(look)) = (&error, sent.look) {
+                    served.look_was_too_slow(look, sent.sent_at, took);
+                }
                 self.claim_failed(id, sent.queue, &error, took);
                 if error.is_session_lost() {
                     if matches!(error, Error::Deadline(_)) {
@@ -180,7 +185,7 @@ impl<H: Handler> Run<H> {
             scan.last_claim_was_full = claim.jobs.len() >= sent.request.limit;
             reason = scan.reason;
         }
-        served.stats.counters.found(reason, n);
+        *served.stats.counters.found_mut(reason) += n;
         if reason == ScanReason::Fallback {
             let timed = claim.jobs.iter().filter(|j| j.timed || j.was_expired).count();
             served.stats.counters.found_timed += timed as i64;
@@ -204,11 +209,15 @@ impl<H: Handler> Run<H> {
         }
         for mut job in claim.jobs {
             job.reason = Some(reason);
-            if self.inflight.get(&(at, job.id.clone())).is_some() {
-                // This worker lost its own lease of the job, and has now claimed it again.
+            // This worker may have lost its own lease of the job, and has now claimed it again.
+            let before = self.inflight.get(&(at, job.id.clone())).map(|job| &job.stage);
+            let is_done = matches!(before, Some(Stage::Ended(Ok(()))));
+            if is_done {
+                self.inflight.remove(&(at, job.id.clone()));
+            } else if before.is_some() {
                 self.stop_lost(at, &job.id, "renew");
             }
-            self.inflight.insert(at, job, sent.sent_at, lease);
+            self.inflight.insert(at, job, sent.sent_at, lease, is_done);
         }
     }
 
@@ -228,7 +237,7 @@ impl<H: Handler> Run<H> {
                 let (token, job_type) = (job.token.clone(), job.job_type.clone());
                 tasks.spawn(async move {
                     let began = Instant::now();
-                    let result = handler.handle(job).await;
+                    let result = handler.start(job).await;
                     HandlerResult { key, token, job_type, result, took: began.elapsed() }
                 })
             });
@@ -271,9 +280,9 @@ impl<H: Handler> Run<H> {
         let (from, only_waiting) = served.next_check(sent, Instant::now());
         let (queue, which) = (served.queue.clone(), sent.request.which.clone());
         let check = HeadCheck { queue: at, got_jobs, only_waiting, claim_took };
-        self.pending.spawn(async move {
+        self.answers.add(id, async move {
             let earliest = queue.earliest_of(&session, from, &which, only_waiting).await;
-            Answer { session: id, outcome: Outcome::HeadChecked(check, earliest) }
+            Outcome::HeadChecked(check, earliest)
         });
     }
 
@@ -335,18 +344,25 @@ impl<H: Handler> Run<H> {
 
     fn claim_failed(&mut self, id: SessionId, at: usize, error: &Error, took: Duration) {
         let served = &mut self.served[at];
-        // It may have been the claim from the head.
-        served.late_looks.request_head(Instant::now());
+        // It may have been the claim from the head. After a slow one, the next waits for its turn.
+        if matches!(error, Error::Deadline(_)) {
+            served.late_looks.request(Instant::now(), true);
+        } else {
+            served.late_looks.request_head(Instant::now());
+        }
         // The first failure shows up on dashboards at once.
         if !std::mem::replace(&mut served.is_failing, true) {
             self.heartbeat_at = Instant::now();
         }
         served.may_not_claim = error.is_lasting();
-        // A server that has become read-only is the wrong one. The next connection looks for the right one.
-        if error.is_session_lost() || error.sqlstate() == Some(sqlstate::READ_ONLY) {
+        if error.needs_new_session() {
             self.session_lost(id, error);
         } else {
-            served.postpone_scan(Instant::now() + self.backoff.next_pause());
+            let is_locked = error.trouble() == Trouble::Locked;
+            let pause = if is_locked { CONTENDED_PAUSE } else { self.backoff.next_pause() };
+            let next = Instant::now() + pause;
+            served.locked_until = is_locked.then_some(next);
+            served.postpone_scan(next);
         }
         self.report_claim(at, ClaimOutcome::Error, 0, took);
         let queue = self.served[at].queue.name().to_owned();

@@ -6,9 +6,10 @@ use std::ffi::{OsStr, OsString};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustix::fs::{Access, access};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
@@ -175,7 +176,7 @@ type Tail = Arc<Mutex<VecDeque<u8>>>;
 async fn read_tail(mut from: impl AsyncRead + Unpin, tail: Tail) {
     let mut buffer = [0; 4096];
     while let Ok(n @ 1..) = from.read(&mut buffer).await {
-        let mut tail = tail.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tail = tail.lock();
         tail.extend(&buffer[n.saturating_sub(TAIL)..n]);
         let surplus = tail.len().saturating_sub(TAIL);
         tail.drain(..surplus);
@@ -203,7 +204,7 @@ fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), Ha
 
 /// Adds the end of standard error to a text, at most as much as the queue stores.
 fn with_stderr(what: &str, tail: &Tail) -> String {
-    let bytes: Vec<u8> = tail.lock().unwrap_or_else(PoisonError::into_inner).iter().copied().collect();
+    let bytes: Vec<u8> = tail.lock().iter().copied().collect();
     // The tail may begin in the middle of a character.
     let text = clean_block(String::from_utf8_lossy(&bytes).trim_start_matches('\u{FFFD}'));
     match text.trim() {

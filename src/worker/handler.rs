@@ -3,6 +3,8 @@
 use std::future::Future;
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use tokio::time::sleep;
 
@@ -75,6 +77,32 @@ pub trait Handler: Send + Sync + 'static {
     /// shutdown, before it gives unfinished jobs back.
     fn wait_for_leftovers(&self) -> impl Future<Output = ()> + Send {
         std::future::ready(())
+    }
+}
+
+/// A [`Handler`] of any type, so that the worker needn't be compiled for each.
+pub(super) trait AnyHandler: Send + Sync {
+    fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>>;
+    fn types(&self) -> &[String];
+    fn is_practice(&self) -> bool;
+    fn wait_for_leftovers(&self) -> BoxFuture<'_, ()>;
+}
+
+impl<H: Handler> AnyHandler for H {
+    fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>> {
+        self.handle(job).boxed()
+    }
+
+    fn types(&self) -> &[String] {
+        Handler::types(self)
+    }
+
+    fn is_practice(&self) -> bool {
+        Handler::is_practice(self)
+    }
+
+    fn wait_for_leftovers(&self) -> BoxFuture<'_, ()> {
+        Handler::wait_for_leftovers(self).boxed()
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::task::{AbortHandle, Id};
 
 use super::handler::HandlerError;
-use crate::queue::Job;
+use crate::queue::{Giveback, Job};
 
 /// Pause before a result that could not be recorded is sent again.
 pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -48,6 +48,8 @@ pub(super) struct ClaimedJob {
     job: Option<Box<Job>>,
     /// The statement that records its result is under way.
     is_recording: bool,
+    /// The server refused its result.
+    is_refused: bool,
     /// Its result was sent and no answer came, so it may be recorded.
     pub unanswered: bool,
     /// Size of a payload that was fetched separately.
@@ -63,6 +65,7 @@ impl ClaimedJob {
             Stage::Ended(_) if self.is_recording => {
                 self.renew_at.max(Instant::now() + Duration::from_millis(500))
             }
+            Stage::Ended(_) if self.is_refused => self.stop_at,
             Stage::Ended(_) => self.renew_at,
             _ => self.renew_at.min(self.stop_at),
         }
@@ -99,6 +102,19 @@ pub(super) struct InFlight {
     pub(super) first_stop: Option<Instant>,
 }
 
+/// How long this machine has slept since it started. pgwake reads this only on Linux.
+pub(crate) fn time_asleep() -> Duration {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::time::{ClockId, clock_gettime};
+        let [awake, all] =
+            [ClockId::Monotonic, ClockId::Boottime].map(|clock| Duration::try_from(clock_gettime(clock)));
+        all.unwrap_or_default().saturating_sub(awake.unwrap_or_default())
+    }
+    #[cfg(not(target_os = "linux"))]
+    Duration::ZERO
+}
+
 impl InFlight {
     pub(super) fn len(&self) -> usize {
         self.jobs.len()
@@ -130,17 +146,18 @@ impl InFlight {
         self.jobs.iter().filter(move |((at, _), _)| *at == queue).map(|((_, id), job)| (id.as_str(), job))
     }
 
-    /// Adds a job whose claim was sent at `sent`.
-    pub(super) fn insert(&mut self, queue: usize, job: Job, sent: Instant, lease: Duration) {
+    /// Adds a job whose claim was sent at `sent`. If it `is_done` already, only that must be recorded.
+    pub(super) fn insert(&mut self, queue: usize, job: Job, sent: Instant, lease: Duration, is_done: bool) {
         let key = (queue, job.id.clone());
         let claimed = ClaimedJob {
             token: job.token.clone(),
             attempt: job.attempt.unwrap_or(1),
             renew_at: sent + lease / 3,
             stop_at: sent + usable(lease),
-            stage: Stage::Waiting,
+            stage: if is_done { Stage::Ended(Ok(())) } else { Stage::Waiting },
             job: Some(Box::new(job)),
             is_recording: false,
+            is_refused: false,
             unanswered: false,
             fetched_bytes: 0,
         };
@@ -148,7 +165,12 @@ impl InFlight {
         self.leases_at = sooner(self.leases_at, claimed.renew_at);
         self.first_stop = sooner(self.first_stop, claimed.stop_at);
         self.jobs.insert(key.clone(), claimed);
-        self.enqueue(key);
+        if is_done {
+            self.ended.push(key);
+            self.ended_since.get_or_insert(sent);
+        } else {
+            self.enqueue(key);
+        }
     }
 
     fn enqueue(&mut self, key: Key) {
@@ -271,8 +293,26 @@ impl InFlight {
         self.retries_since.get_or_insert_with(Instant::now);
     }
 
+    /// Leases went on while the machine slept, but [`Instant`] stood still.
+    pub(super) fn add_sleep(&mut self, slept: Duration) {
+        for job in self.jobs.values_mut() {
+            let earlier = |at: Instant| at.checked_sub(slept).unwrap_or_else(Instant::now);
+            (job.renew_at, job.stop_at) = (earlier(job.renew_at), earlier(job.stop_at));
+        }
+        self.update_deadlines();
+    }
+
     pub(super) fn leases_due(&self, now: Instant) -> bool {
         self.leases_at.is_some_and(|at| at <= now)
+    }
+
+    /// Jobs that have waited for a handler for a third of their lease. Those whose payload was fetched separately stay.
+    pub(super) fn waiting_long(&self, queue: usize, now: Instant) -> impl Iterator<Item = Giveback> {
+        let waits = move |job: &ClaimedJob| {
+            matches!(job.stage, Stage::Waiting) && job.renew_at <= now && job.fetched_bytes == 0
+        };
+        let waiting = self.in_queue(queue).filter(move |(_, job)| waits(job));
+        waiting.map(|(id, job)| Giveback { id: id.to_owned(), token: job.token.clone(), started: false })
     }
 
     pub(super) fn next_lease(&self) -> Option<Instant> {
@@ -289,18 +329,18 @@ impl InFlight {
     /// because its lease would look lost.
     pub(super) fn renewable(&self, queue: usize, now: Instant) -> Vec<(String, String)> {
         self.in_queue(queue)
-            .filter(|(_, job)| job.renew_at <= now && !job.is_recording)
+            .filter(|(_, job)| job.renew_at <= now && !job.is_recording && !job.is_refused)
             .map(|(id, job)| (id.to_owned(), job.token.clone()))
             .collect()
     }
 
-    /// Unfinished jobs whose lease is over by the clock of this machine.
+    /// Unfinished jobs, and jobs whose result was refused, if their lease has expired by this machine's clock.
     pub(super) fn overdue(&mut self, now: Instant) -> Vec<Key> {
         if !self.leases_due(now) && self.first_stop.is_none_or(|at| at > now) {
             return Vec::new();
         }
         self.update_deadlines();
-        let is_over = |job: &ClaimedJob| job.stop_at <= now && !job.stage.has_ended();
+        let is_over = |job: &ClaimedJob| job.stop_at <= now && (!job.stage.has_ended() || job.is_refused);
         self.jobs.iter().filter(|(_, job)| is_over(job)).map(|(key, _)| key.clone()).collect()
     }
 
@@ -313,9 +353,15 @@ impl InFlight {
     }
 
     /// Notes that a lease couldn't be renewed: the next try is in a second.
-    pub(super) fn renew_again(&mut self, key: &Key, now: Instant) {
+    pub(super) fn renew_again(&mut self, key: &Key) {
         if let Some(claimed) = self.jobs.get_mut(key) {
-            claimed.renew_at = now + Duration::from_secs(1);
+            claimed.renew_at = Instant::now() + Duration::from_secs(1);
         }
+    }
+
+    /// Lets the lease of a job end, because the server refuses its result. Otherwise such jobs would take up all places of the
+    /// worker. Returns `false` if renewing had already stopped.
+    pub(super) fn stop_renewing(&mut self, key: &Key) -> bool {
+        self.jobs.get_mut(key).is_some_and(|job| !std::mem::replace(&mut job.is_refused, true))
     }
 }

@@ -32,7 +32,7 @@ impl LateLooks {
         Self(backs.map(|back| Look { back, due: None, not_before: now, took: Duration::ZERO }))
     }
 
-    /// Leases may have expired, and jobs may have been committed late (`below_mark`): makes the looks for them due as soon as their
+    /// Asks for a look for expired leases and, with `below_mark`, for jobs that were committed late. Each look starts when its
     /// share of the time allows.
     pub(super) fn request(&mut self, now: Instant, below_mark: bool) {
         let looks = if below_mark { 4 } else { 1 };
@@ -54,7 +54,7 @@ impl LateLooks {
     pub(super) fn start(&mut self, now: Instant, mark: Mark) -> Option<(usize, Mark)> {
         let furthest = self.0.iter().rposition(|look| look.due.is_some_and(|at| at <= now))?;
         self.0[..=furthest].iter_mut().for_each(|look| look.due = None);
-        Some((furthest, self.0[furthest].back.map_or(Mark::HEAD, |back| mark.less(back))))
+        Some((furthest, self.0[furthest].back.map_or(Mark::HEAD, |back| mark.earlier_by(back))))
     }
 
     pub(super) fn answered(&mut self, look: usize, sent_at: Instant, took: Duration) {

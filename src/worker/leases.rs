@@ -5,24 +5,26 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::Setup;
-use super::handler::Handler;
-use super::inflight::{ClaimedJob, Stage};
+use super::inflight::{ClaimedJob, Stage, time_asleep};
 use super::run::Run;
-use super::sessions::{Answer, Outcome, SentClaim, SessionId};
+use super::sessions::{Outcome, SentClaim, SessionId};
+use super::stats::Pace;
 use crate::model::WorkerEvent;
 use crate::postgres::Error;
-use crate::queue::{LostClaim, Queue};
+use crate::queue::{Giveback, LostClaim, Queue};
 
 /// Pauses between two attempts to undo a claim that PostgreSQL may still commit.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(3);
 
-impl<H: Handler> Run<H> {
-    /// Renews each lease after a third of its length. A job whose lease is lost is stopped.
+impl Run {
+    /// Renews each lease after a third of its length, or gives the job back if it still waits. A job whose lease is lost is
+    /// stopped.
     pub(super) async fn renew_leases(&mut self, now: Instant) {
         if !self.inflight.leases_due(now) {
             return;
         }
+        self.give_back_waiting(now).await;
         for at in 0..self.served.len() {
             let due = self.inflight.renewable(at, now);
             if due.is_empty() {
@@ -40,21 +42,26 @@ impl<H: Handler> Run<H> {
                     for id in renewed.recorded {
                         self.inflight.set_renewed(&(at, id), sent, lease);
                     }
-                    for id in renewed.lost {
+                    // The token decides whether a result still counts.
+                    let has_ended = |id: &String| {
+                        self.inflight.get(&(at, id.clone())).is_some_and(|job| job.stage.has_ended())
+                    };
+                    let (ended, lost): (Vec<_>, Vec<_>) = renewed.lost.into_iter().partition(has_ended);
+                    for id in lost {
                         self.stop_lost(at, &id, "renew");
                     }
-                    for id in renewed.busy {
-                        self.inflight.renew_again(&(at, id), now);
+                    for id in renewed.busy.into_iter().chain(ended) {
+                        self.inflight.renew_again(&(at, id));
                     }
                 }
                 Err(error) => {
                     if let Some((id, _)) = live
-                        && error.is_session_lost()
+                        && error.needs_new_session()
                     {
                         self.session_lost(id, &error);
                     }
                     for (id, _) in due {
-                        self.inflight.renew_again(&(at, id), now);
+                        self.inflight.renew_again(&(at, id));
                     }
                 }
             }
@@ -62,10 +69,39 @@ impl<H: Handler> Run<H> {
         self.inflight.update_deadlines();
     }
 
+    /// Gives back jobs that have waited for a third of their lease: the handlers are slower than expected, and another worker
+    /// may be free. Without a token, that would cost the jobs an attempt.
+    async fn give_back_waiting(&mut self, now: Instant) {
+        let Some((_, session)) = self.session() else { return };
+        for at in 0..self.served.len() {
+            let waiting: Vec<Giveback> = self.inflight.waiting_long(at, now).collect();
+            let queue = self.served[at].queue.clone();
+            if waiting.is_empty() || queue.profile().columns.lease_token.is_none() {
+                continue;
+            }
+            let Ok(given) = queue.give_back(&session, &waiting).await else { continue };
+            for id in given.recorded.into_iter().chain(given.lost) {
+                self.inflight.remove(&(at, id));
+            }
+            let _ = queue.wake(&session).await;
+            self.served[at].scan_by(now);
+            self.pace = Pace::default();
+        }
+    }
+
     /// Stops jobs whose lease is over by the clock of this machine.
     pub(super) fn stop_overdue(&mut self) {
+        let slept = time_asleep().saturating_sub(self.asleep);
+        if slept > Duration::from_millis(100) {
+            self.asleep += slept;
+            self.inflight.add_sleep(slept);
+            // Claims under way are as old.
+            self.drop_sessions();
+            self.undo_claims();
+        }
         let overdue = self.inflight.overdue(Instant::now());
-        for (at, id) in &overdue {
+        for key @ (at, id) in &overdue {
+            self.unrecorded += u64::from(self.inflight.get(key).is_some_and(|job| job.stage.has_ended()));
             self.stop_lost(*at, id, "renew");
         }
         if !overdue.is_empty() {
@@ -124,9 +160,9 @@ impl<H: Handler> Run<H> {
             held: self.inflight.in_queue(at).map(|(id, job)| (id.to_owned(), job.token.clone())).collect(),
         };
         let (setup, queue) = (self.setup.clone(), self.served[at].queue.clone());
-        self.pending.spawn(async move {
+        self.answers.add(SessionId::default(), async move {
             let jobs = undo(&setup, &queue, &lost).await;
-            Answer { session: SessionId::default(), outcome: Outcome::ClaimUndone(at, jobs) }
+            Outcome::ClaimUndone(at, jobs)
         });
     }
 
@@ -159,7 +195,7 @@ async fn undo(setup: &Setup, queue: &Queue, lost: &LostClaim) -> u64 {
                 }
                 Ok((_, false)) => {}
                 Err(error) => {
-                    tracing::debug!(reason = %error.loss(), "could not undo a lost claim; trying again");
+                    log::debug!("could not undo a lost claim, trying again: {}", error.loss());
                     session = session.filter(|_| !error.is_session_lost());
                 }
             }

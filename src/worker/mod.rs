@@ -36,11 +36,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::try_join;
 use tokio::sync::watch;
+use tokio::try_join;
 
 pub use exec::{Exec, ExecError};
+use handler::AnyHandler;
 pub use handler::{Handler, HandlerError, Practice};
+pub(crate) use inflight::time_asleep;
 
 use crate::config;
 use crate::model::{Event, Listen, Note, Sink};
@@ -202,9 +204,19 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
 ///
 /// # Errors
 /// Only at the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs.
-pub async fn run<H: Handler>(
+pub async fn run(
     setup: Setup,
-    handler: H,
+    handler: impl Handler,
+    listener: Option<Arc<Listener>>,
+    sink: Arc<dyn Sink>,
+    stop: watch::Receiver<bool>,
+) -> Result<Summary, WorkerError> {
+    run_any(setup, Arc::new(handler), listener, sink, stop).await
+}
+
+async fn run_any(
+    setup: Setup,
+    handler: Arc<dyn AnyHandler>,
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
@@ -212,7 +224,10 @@ pub async fn run<H: Handler>(
     let mut stopped = stop.clone();
     let session = tokio::select! {
         session = connect(&setup) => session?,
-        _ = stopped.wait_for(|stop| *stop) => return Ok(Summary::default()),
+        _ = stopped.wait_for(|stop| *stop) => {
+            sink.emit(Event::Worker(crate::model::WorkerEvent::Stopped { given_back: 0, trouble: None }));
+            return Ok(Summary::default());
+        }
     };
     let mut queues = queue::open_all(&session, &setup.profiles).await?;
     if setup.profiles.iter().all(|p| p.optional) {
@@ -223,7 +238,7 @@ pub async fn run<H: Handler>(
         return Err(QueueError::NoQueue(clean(&setup.conninfo.dbname)).into());
     }
     for queue in &queues {
-        ensure_workable(queue, &handler, setup.settings.keep)?;
+        ensure_workable(queue, handler.as_ref(), setup.settings.keep)?;
         session.ensure_trusted(Used::Written(&queue.profile().relation())).await?;
     }
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
@@ -244,7 +259,7 @@ pub async fn run<H: Handler>(
         }
     };
     let pruner = prune::Pruner::start(&setup, &queues, &sink);
-    let run = run::Run::prepare(setup, Arc::new(handler), session, queues, listener, sink, stop).await;
+    let run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     let summary = run.run().await;
     Ok(Summary { pruned: pruner.stop().await, ..summary })
 }
@@ -252,7 +267,7 @@ pub async fn run<H: Handler>(
 /// Checks that this handler can work on a queue, and that finished jobs can be kept for as long as configured.
 fn ensure_workable(
     queue: &Queue,
-    handler: &impl Handler,
+    handler: &dyn AnyHandler,
     keep: Option<Duration>,
 ) -> Result<(), WorkerError> {
     let (name, profile) = (queue.name().to_owned(), queue.profile());

@@ -6,10 +6,11 @@ use std::time::Instant;
 use tokio::time::sleep;
 
 use super::Setup;
-use super::handler::{Handler, HandlerError};
+use super::handler::HandlerError;
 use super::inflight::Key;
 use super::run::Run;
-use super::sessions::{Answer, Outcome, SessionId};
+use super::sessions::{Outcome, SessionId};
+use crate::model::Trouble;
 use crate::postgres::{Backoff, Error, Session};
 use crate::queue::Queue;
 
@@ -20,19 +21,18 @@ const TRIES: u32 = 3;
 /// Server-side limit for one payload. The client gives up much earlier if no data arrives.
 const TIMEOUT: &[(&str, &str)] = &[("statement_timeout", "'6h'")];
 
-impl<H: Handler> Run<H> {
+impl Run {
     pub(super) fn fetch_payload(&mut self) {
         if !self.inflight.has_large() {
             return;
         }
-        let Self { inflight, payload_session, pending, setup, served, .. } = self;
+        let Self { inflight, payload_session, answers, setup, served, .. } = self;
         inflight.fetch_next(MOST_BYTES, |key, token| {
             let (setup, queue, session) =
                 (setup.clone(), served[key.0].queue.clone(), payload_session.take());
-            pending.spawn(async move {
+            answers.add(SessionId::default(), async move {
                 let (payload, session) = fetch(&setup, &queue, session, &key.1, &token).await;
-                let outcome = Outcome::PayloadFetched(key, token, payload, session);
-                Answer { session: SessionId::default(), outcome }
+                Outcome::PayloadFetched(key, token, payload, session)
             })
         });
     }
@@ -92,7 +92,11 @@ async fn fetch(
         }
         let id = crate::text::clean(id);
         let text = format!("the payload of job {id} could not be fetched: {}", error.loss());
-        return (Err(HandlerError::new(text)), session);
+        // These reasons go away, such as a lock on the table.
+        let is_temporary = !error.is_session_lost()
+            && (error.is_retryable() || matches!(error.trouble(), Trouble::Locked | Trouble::TimedOut));
+        let failure = if is_temporary { HandlerError::later } else { HandlerError::new };
+        return (Err(failure(text)), session);
     }
 }
 

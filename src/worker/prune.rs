@@ -96,6 +96,9 @@ struct PruneTask {
     failure: Option<String>,
 }
 
+/// Older than any job: nothing is deleted, and the page is only read.
+const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
+
 impl PruneTask {
     async fn run(mut self, first_pass: Instant) {
         let mut next_pass = first_pass;
@@ -103,7 +106,9 @@ impl PruneTask {
             let outcome = self.prune().await;
             self.report_deleted();
             match outcome {
-                Ok(()) => self.failure = None,
+                // Other passes may skip the refused rows.
+                Ok(()) if self.passes.is_multiple_of(FROM_HEAD) => self.failure = None,
+                Ok(()) => {}
                 Err(error) => self.report_failure(&error),
             }
             self.passes = self.passes.wrapping_add(1);
@@ -132,9 +137,10 @@ impl PruneTask {
     async fn prune_pages(&mut self, session: &Session) -> Result<(), Error> {
         let from_head = self.passes.is_multiple_of(FROM_HEAD);
         let mut after = if from_head { None } else { self.cleared.clone() };
-        let mut size = PAGE;
+        let (mut size, mut largest) = (PAGE, PAGE);
         // Whether all rows so far were deleted.
         let mut clear = true;
+        let mut outcome = Ok(());
         loop {
             let began = Instant::now();
             match self.queue.prune(session, self.keep, after.as_deref(), size).await {
@@ -146,12 +152,29 @@ impl PruneTask {
                     }
                     clear &= page.gone == page.rows as u64;
                     if page.rows < size || (!page.early && self.queue.ids_grow()) {
-                        return Ok(());
+                        return outcome;
                     }
                     after = page.last;
+                    size = (size * 2).min(largest);
                 }
                 Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) && size > SMALLEST_PAGE => {
                     size = (size / 4).max(SMALLEST_PAGE);
+                    largest = size;
+                }
+                // A foreign key may refer to a row. It's found by halves, and the others after it are deleted, too.
+                Err(e) if e.is_about_a_row() && size > 1 => size /= 2,
+                Err(e) if e.is_about_a_row() => {
+                    if outcome.is_ok() {
+                        self.report_failure(&e);
+                        outcome = Err(e);
+                    }
+                    after = self.queue.prune(session, FOREVER, after.as_deref(), 1).await?.last;
+                    if after.is_none() {
+                        return outcome;
+                    }
+                    if clear {
+                        self.cleared.clone_from(&after);
+                    }
                 }
                 Err(e) => return Err(e),
             }
@@ -176,7 +199,7 @@ impl PruneTask {
     /// ends before the next pass.
     fn report_failure(&mut self, error: &Error) {
         let loss = error.loss();
-        tracing::warn!(reason = %loss, queue = self.queue.name(), "could not delete old jobs");
+        log::warn!("could not delete old jobs of queue {}: {loss}", self.queue.name());
         let is_temporary = error.is_session_lost()
             || error.is_retryable()
             || error.sqlstate() == Some(sqlstate::LOCK_NOT_AVAILABLE);

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use tokio::task::{Id, JoinError};
 
-use super::handler::{Handler, HandlerError};
+use super::handler::HandlerError;
 use super::inflight::{ClaimedJob, Key, Stage};
 use super::results::{JobResults, Kind, retry_delay};
 use super::run::{HandlerResult, Run};
-use super::sessions::{Answer, Outcome, SessionId};
+use super::sessions::{Outcome, SessionId};
 use crate::model::WorkerEvent;
 use crate::postgres::{Error, Session};
 use crate::queue::{self, Failure, Finished};
@@ -20,7 +20,7 @@ const FLUSH: Duration = Duration::from_millis(2);
 /// Results that are recorded together at most.
 const MOST: usize = 1000;
 
-impl<H: Handler> Run<H> {
+impl Run {
     /// Takes the result of a handler, and of all others that have ended by now, so that they're recorded together.
     pub(super) fn handlers_ended(&mut self, first: Result<(Id, HandlerResult), JoinError>) {
         self.handler_ended(first);
@@ -80,12 +80,12 @@ impl<H: Handler> Run<H> {
         for (at, results) in self.take_results() {
             let (queue, session) = (self.served[at].queue.clone(), session.clone());
             self.slots[id.slot].recording += 1;
-            self.pending.spawn(async move {
+            self.answers.add(id, async move {
                 let outcome = results.record(&queue, &session).await;
                 if results.has_due_jobs() && outcome.is_ok() {
                     let _ = queue.wake(&session).await;
                 }
-                Answer { session: id, outcome: Outcome::Recorded(at, results, outcome) }
+                Outcome::Recorded(at, results, outcome)
             });
         }
         true
@@ -147,7 +147,12 @@ impl<H: Handler> Run<H> {
         let refused = finished.refused.iter().map(|(id, _)| id);
         let again: HashSet<&str> = finished.busy.iter().chain(refused).map(String::as_str).collect();
         for (id, loss) in &finished.refused {
-            self.warn(at, format!("can't record the result of job {id}: {loss}; trying again"));
+            if self.inflight.stop_renewing(&(at, id.clone())) {
+                self.warn(
+                    at,
+                    format!("can't record the result of job {id}: {loss}; trying until its lease ends"),
+                );
+            }
         }
         for Failure { id, token, .. } in &results.all {
             let key = (at, id.clone());
@@ -180,7 +185,7 @@ impl<H: Handler> Run<H> {
     ) {
         if error.is_session_lost() {
             self.session_lost(session, error);
-        } else if results.kind == Kind::Deleted && !error.is_retryable() {
+        } else if results.kind == Kind::Deleted && (error.is_about_a_row() || error.is_lasting()) {
             // A foreign key may refer to the row, or the role may have lost its grant. A job doesn't run again only
             // because it can't be deleted, so done jobs of this queue are kept from now on.
             let served = &mut self.served[at];

@@ -24,10 +24,8 @@ pub(super) struct JobResults {
 }
 
 impl JobResults {
-    /// Records all results except those of rows that PostgreSQL refuses. One bad row must not hold up the others.
-    ///
-    /// # Errors
-    /// A failure that isn't about single rows, or any failure if there is only one result.
+    /// Records all results except those of rows that PostgreSQL refuses. One bad row must not hold up the others. Fails if the reason
+    /// is another, or if done jobs can't be deleted.
     pub(super) async fn record(&self, queue: &Queue, session: &Session) -> Result<Finished, Error> {
         let claims: Vec<_> =
             self.all.iter().map(|result| (result.id.clone(), result.token.clone())).collect();
@@ -43,17 +41,17 @@ impl JobResults {
             match outcome {
                 Ok(finished) => all = all.and(finished),
                 // If one job can't be deleted, all of the queue are kept from now on.
-                Err(e) if self.kind == Kind::Deleted || !e.is_about_a_row() || claims.len() < 2 => {
+                Err(e) if self.kind == Kind::Deleted || !e.is_about_a_row() => {
                     if all == Finished::default() {
                         return Err(e);
                     }
                     // Some parts are recorded already. The rest is tried again.
                     for (start, end) in parts.into_iter().chain([(start, end)]) {
                         let rest = claims[start..end].iter().map(|(id, _)| id.clone());
-                        if e.is_retryable() {
-                            all.busy.extend(rest);
-                        } else {
+                        if e.is_lasting() {
                             all.refused.extend(rest.map(|id| (id, e.loss())));
+                        } else {
+                            all.busy.extend(rest);
                         }
                     }
                     return Ok(all);

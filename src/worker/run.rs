@@ -10,18 +10,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use tokio::sync::{broadcast, watch};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::budget::Budget;
 use super::debounce::Debounce;
-use super::handler::{Handler, HandlerError};
-use super::inflight::{InFlight, Key};
+use super::handler::{AnyHandler, HandlerError};
+use super::inflight::{InFlight, Key, time_asleep};
 use super::results::Deferrals;
 use super::scan::ServedQueue;
-use super::sessions::{Answer, Outcome, SessionId, SessionSlot};
+use super::sessions::{Answer, Answers, Outcome, SessionId, SessionSlot};
 use super::stats::{CLAIMS_WINDOW, Pace, RECOVERY_WINDOW, Times};
 use super::{Setup, Summary};
 use crate::model::{Event, Note, Phases, Sink, VERSION, Wake, WorkerEvent, WorkerRow};
@@ -73,15 +73,13 @@ pub(super) struct Reconnect {
     pub waits_for: Vec<usize>,
 }
 
-pub(super) struct Run<H> {
+pub(super) struct Run {
     pub(super) setup: Setup,
-    pub(super) handler: Arc<H>,
+    pub(super) handler: Arc<dyn AnyHandler>,
     pub(super) sink: Arc<dyn Sink>,
     pub(super) stop: watch::Receiver<bool>,
     pub(super) slots: Vec<SessionSlot>,
-    /// Statements under way. They run on tasks, because an answer that isn't read holds up those behind it, and this
-    /// loop sometimes waits for a statement of its own.
-    pub(super) pending: JoinSet<Answer>,
+    pub(super) answers: Answers,
     pub(super) backoff: Backoff,
     pub(super) served: Vec<ServedQueue>,
     pub(super) inflight: InFlight,
@@ -116,12 +114,16 @@ pub(super) struct Run<H> {
     pub(super) payload_session: Option<Session>,
     /// Finished jobs that could not be recorded.
     pub(super) unrecorded: u64,
+    /// Whether a heartbeat is under way.
+    is_reporting: bool,
+    /// How long the machine had slept at the last look for overdue jobs.
+    pub(super) asleep: Duration,
 }
 
-impl<H: Handler> Run<H> {
+impl Run {
     pub(super) async fn prepare(
         setup: Setup,
-        handler: Arc<H>,
+        handler: Arc<dyn AnyHandler>,
         session: Session,
         queues: Vec<Queue>,
         listener: Arc<Listener>,
@@ -151,7 +153,7 @@ impl<H: Handler> Run<H> {
             sink,
             stop,
             slots: (0..s.sessions.max(1)).map(slot).collect(),
-            pending: JoinSet::new(),
+            answers: Answers::default(),
             backoff: Backoff::default(),
             served: queues.into_iter().zip(paused).map(serve).collect(),
             inflight: InFlight::default(),
@@ -173,6 +175,8 @@ impl<H: Handler> Run<H> {
             deferrals: Deferrals::default(),
             payload_session: None,
             unrecorded: 0,
+            is_reporting: false,
+            asleep: time_asleep(),
         };
         run.connected(0, session);
         run
@@ -195,7 +199,7 @@ impl<H: Handler> Run<H> {
     /// Waits until the sessions are closed, because the program may be suspended next. Over a dead link they can't be closed.
     async fn close_sessions(&mut self) {
         // Statements under way hold their session.
-        self.pending.shutdown().await;
+        self.answers.0.shutdown().await;
         let sessions = self.slots.iter_mut().filter_map(|slot| Arc::into_inner(slot.session.take()?));
         let closed = join_all(sessions.chain(self.payload_session.take()).map(Session::close));
         let _ = timeout(CLOSE_TIMEOUT, closed).await;
@@ -242,7 +246,8 @@ impl<H: Handler> Run<H> {
         if !self.is_stopping()
             && self.served.iter().all(|s| s.unknown_types.is_empty() && s.paused.is_empty())
         {
-            return Some(self.served.iter().map(|s| s.queue.refused_jobs() as u64).sum());
+            let refused = self.served.iter().map(|s| s.queue.refused_jobs() as u64).sum::<u64>();
+            return Some(refused + self.unrecorded);
         }
         if !self.handler.types().is_empty() {
             // Jobs can't be counted by type.
@@ -259,6 +264,9 @@ impl<H: Handler> Run<H> {
     /// Does what is due now. The caller gives up on its statements after a stop and at the end of a lease.
     async fn step(&mut self, now: Instant) {
         self.ensure_sessions(now);
+        // After an outage, these jobs could be claimed again.
+        self.record_results(now);
+        self.start_handlers();
         self.renew_leases(now).await;
         self.heartbeat(now);
         self.begin_scans(now);
@@ -287,7 +295,7 @@ impl<H: Handler> Run<H> {
         tokio::select! {
             biased;
             _ = self.stop.changed() => {}
-            Some(answer) = self.pending.join_next() => self.take_answer(answer),
+            Some(answer) = self.answers.0.join_next() => self.take_answer(answer),
             Some(done) = self.tasks.join_next_with_id(), if !self.tasks.is_empty() => self.handlers_ended(done),
             // Only `Ok`: a listener without channels has ended, and would return an error each time.
             Ok(()) = self.listen.changed() => self.listen_changed(),
@@ -318,19 +326,12 @@ impl<H: Handler> Run<H> {
                 self.note(true, format!("can't connect: {}; trying again", error.loss()));
             }
             Outcome::SessionEnded(error) => self.session_lost(id, &error),
-            // The session can write, so it's good.
-            Outcome::Reported(Ok(clock), paused) => {
+            Outcome::Reported(report, paused) => {
                 for (served, paused) in self.served.iter_mut().zip(paused) {
                     paused.into_iter().for_each(|paused| served.set_paused(paused, Instant::now()));
                 }
-                self.backoff = Backoff::default();
-                self.watched = clock;
-                if clock.is_some() {
-                    self.heartbeat_at = self.heartbeat_at.min(Instant::now() + WATCHED_HEARTBEAT);
-                }
+                self.reported(id, report);
             }
-            Outcome::Reported(Err(error), _) if error.is_session_lost() => self.session_lost(id, &error),
-            Outcome::Reported(Err(_), _) => {}
             Outcome::Claimed(sent, took, outcome) => self.claim_answered(id, sent, took, outcome),
             Outcome::HeadChecked(check, earliest) => self.head_checked(id, &check, earliest),
             Outcome::ClaimUndone(queue, jobs) => self.claim_undone(queue, jobs),
@@ -347,6 +348,30 @@ impl<H: Handler> Run<H> {
         }
     }
 
+    fn reported(&mut self, id: SessionId, report: Result<Option<ServerClock>, Error>) {
+        self.is_reporting = false;
+        match report {
+            Ok(clock) => {
+                if self.reports {
+                    // The session can write, so it's good.
+                    self.backoff = Backoff::default();
+                }
+                self.watched = clock;
+                if clock.is_some() {
+                    self.heartbeat_at = self.heartbeat_at.min(Instant::now() + WATCHED_HEARTBEAT);
+                }
+            }
+            Err(error) => {
+                if error.needs_new_session() {
+                    self.session_lost(id, &error);
+                } else {
+                    // It may have waited for a lock, and held up claims meanwhile.
+                    self.heartbeat_at = Instant::now() + self.setup.settings.heartbeat;
+                }
+            }
+        }
+    }
+
     fn next_deadline(&self) -> Instant {
         let mut next = self.fallback_at;
         let mut sooner = |at: Option<Instant>| {
@@ -356,7 +381,7 @@ impl<H: Handler> Run<H> {
         };
         sooner(self.inflight.next_lease());
         sooner(self.next_record());
-        sooner(self.has_heartbeat.then_some(self.heartbeat_at));
+        sooner((self.has_heartbeat && !self.is_reporting).then_some(self.heartbeat_at));
         for slot in self.slots.iter().filter(|s| s.session.is_none() && !s.connecting) {
             sooner(slot.reconnect_at);
         }
@@ -381,9 +406,7 @@ impl<H: Handler> Run<H> {
         let id = SessionId { slot: at, serial: slot.id.serial + 1 };
         let ended = session.wait_ended();
         *slot = SessionSlot { session: Some(Arc::new(session)), id, ..SessionSlot::default() };
-        self.pending.spawn(async move {
-            Answer { session: id, outcome: Outcome::SessionEnded(Error::Statement(ended.await)) }
-        });
+        self.answers.add(id, async move { Outcome::SessionEnded(Error::Statement(ended.await)) });
     }
 
     pub(super) fn session_lost(&mut self, id: SessionId, error: &Error) {
@@ -391,7 +414,7 @@ impl<H: Handler> Run<H> {
         if slot.id != id || slot.session.take().is_none() {
             return;
         }
-        tracing::info!(reason = %error.loss(), "lost a database session; reconnecting");
+        log::info!("lost a database session, reconnecting: {}", error.loss());
         // The first attempt is made at once. If the new session fails, too, the pauses get longer.
         let first = self.backoff.attempts() == 0;
         let pause = self.backoff.next_pause();
@@ -406,36 +429,43 @@ impl<H: Handler> Run<H> {
             }
             slot.connecting = true;
             let (setup, id) = (self.setup.clone(), slot.id);
-            self.pending.spawn(async move {
-                Answer { session: id, outcome: Outcome::Connected(super::connect(&setup).await) }
-            });
+            self.answers.add(id, async move { Outcome::Connected(super::connect(&setup).await) });
         }
     }
 
-    fn heartbeat(&mut self, now: Instant) {
-        if !self.has_heartbeat || now < self.heartbeat_at {
+    pub(super) fn heartbeat(&mut self, now: Instant) {
+        // Results wait for a heartbeat, which may wait for a lock.
+        if !self.has_heartbeat || self.is_reporting || now < self.heartbeat_at {
             return;
         }
         self.heartbeat_at = now + self.setup.settings.heartbeat;
         let Some((id, session)) = self.session() else { return };
+        self.is_reporting = true;
         let rows: Vec<WorkerRow> = self.served.iter().map(|served| self.worker_row(served)).collect();
         let moments =
             self.served.iter_mut().map(|s| self.watched.and_then(|clock| s.moments.report(clock)));
         let reports: Vec<_> = rows.into_iter().zip(moments).filter(|_| self.reports).collect();
         let queues: Vec<Queue> = self.served.iter().map(|served| served.queue.clone()).collect();
         self.slots[id.slot].recording += 1;
-        self.pending.spawn(async move {
+        self.answers.add(id, async move {
             let report = async {
-                for (row, moments) in &reports {
+                // All together, because results wait for them.
+                try_join_all(reports.iter().map(async |(row, moments)| {
                     queue::upsert_worker(&session, row).await?;
-                    if let Some(moments) = moments {
-                        queue::write_moments(&session, &row.name, &row.queue, moments).await?;
+                    match moments {
+                        Some(moments) => {
+                            queue::write_moments(&session, &row.name, &row.queue, moments).await
+                        }
+                        None => Ok(()),
                     }
-                }
+                }))
+                .await?;
                 queue::ask_for_watchers(&session).await
             };
             let report = report.await;
-            Answer { session: id, outcome: Outcome::Reported(report, read_paused(&queues, &session).await) }
+            let is_lost = report.as_ref().is_err_and(Error::is_session_lost);
+            let paused = if is_lost { Vec::new() } else { read_paused(&queues, &session).await };
+            Outcome::Reported(report, paused)
         });
     }
 

@@ -22,7 +22,7 @@ const LEASES_EVERY: Duration = Duration::from_secs(2);
 const MOST_DUE_TIMES: usize = 10_000;
 
 /// One drain of a queue, from its reason until nothing is due.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Scan {
     pub reason: ScanReason,
     pub jobs: u64,
@@ -65,6 +65,8 @@ pub(super) struct ServedQueue {
     pub checking_head: bool,
     /// The last claim failed.
     pub is_failing: bool,
+    /// The table was locked by others. No scan begins earlier, because its claims would hold up the other queues.
+    pub locked_until: Option<Instant>,
     /// PostgreSQL refuses claims for a reason that a retry doesn't remove.
     pub may_not_claim: bool,
     /// Done jobs are deleted at once, unless PostgreSQL has refused that.
@@ -96,6 +98,7 @@ impl ServedQueue {
             paused: Vec::new(),
             checking_head: false,
             is_failing: false,
+            locked_until: None,
             may_not_claim: false,
             deletes_done,
             mark: Mark::HEAD,
@@ -111,31 +114,29 @@ impl ServedQueue {
     /// A fallback scan that also answers a waiting wake-up is named after the wake-up, because that announced its jobs.
     pub(super) fn begin_scan(&mut self, reason: ScanReason, now: Instant) {
         let woken = self.debounce.scanned(now);
-        self.timed_scan = None;
-        self.unfinished = false;
         let reason = match (reason, woken) {
             (ScanReason::Fallback, Some(_)) => ScanReason::Notify,
             _ => reason,
         };
+        if self.locked_until.is_some_and(|until| now < until) {
+            if let Some((_, next)) = &mut self.timed_scan {
+                *next = stronger(*next, reason);
+            }
+            return;
+        }
+        self.timed_scan = None;
+        self.unfinished = false;
         // A slow look isn't worth it if the due times are known.
         let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.late_looks.is_head_slow();
         self.late_looks.request(now, is_worth_it);
         match &mut self.scan {
             None => {
-                self.scan = Some(Scan {
-                    reason,
-                    jobs: 0,
-                    woken,
-                    doubted: false,
-                    thorough: false,
-                    last_claim_was_full: false,
-                    again: false,
-                    start_at_mark: self.late_looks.is_head_slow(),
-                });
+                let start_at_mark = self.late_looks.is_head_slow();
+                self.scan = Some(Scan { reason, woken, start_at_mark, ..Scan::default() });
             }
             Some(scan) => {
                 scan.again = true;
-                scan.add_reason(reason);
+                scan.reason = stronger(scan.reason, reason);
             }
         }
     }
@@ -208,8 +209,16 @@ impl ServedQueue {
         look.map_or((None, self.mark), |(look, from)| (Some(look), from))
     }
 
-    /// Where to search for the next due job, and whether to skip running jobs, whose leases may expire. Behind an old
-    /// snapshot, both looks are slow: the one from the head is only worth it in a thorough scan, and the other one now and then.
+    /// Lets the scan go on at the mark, so that new jobs don't wait for a look that takes too long.
+    pub(super) fn look_was_too_slow(&mut self, look: usize, sent_at: Instant, took: Duration) {
+        self.late_looks.answered(look, sent_at, took);
+        if let Some(scan) = &mut self.scan {
+            (scan.thorough, scan.start_at_mark) = (false, true);
+        }
+    }
+
+    /// Returns where to search for the next due job, and whether to skip running jobs. An old snapshot makes it slow to search
+    /// from the head or for expired leases. Then only thorough scans do the first, and the second happens only now and then.
     pub(super) fn next_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
         let is_fast = !self.late_looks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
@@ -221,7 +230,7 @@ impl ServedQueue {
 
     /// Moves the mark after a claim. A full one may have left jobs behind.
     pub(super) fn move_mark(&mut self, sent: &SentClaim, claim: &Claim, is_full: bool) {
-        let reached = claim.last_due.less(SLACK);
+        let reached = claim.last_due.earlier_by(SLACK);
         if let Some(look) = sent.look {
             self.late_looks.answered(look, sent.sent_at, claim.took);
         }
@@ -248,7 +257,7 @@ impl ServedQueue {
         }
         self.debounce.wake_up(now, fastrand::f64());
         if let Some(scan) = &mut self.scan {
-            scan.add_reason(ScanReason::Notify);
+            scan.reason = stronger(scan.reason, ScanReason::Notify);
         }
     }
 
@@ -262,7 +271,9 @@ impl ServedQueue {
         let timed = pause.map(|pause| (Instant::now() + pause, ScanReason::Fallback));
         let ended = self.scan.take();
         let late = self.late_looks.next_at().zip(ended.map(|scan| scan.reason));
-        self.timed_scan = timed.into_iter().chain(late).min_by_key(|(at, _)| *at);
+        // Another scan may have been requested since this one began.
+        let requested = self.timed_scan.take();
+        self.timed_scan = timed.into_iter().chain(late).chain(requested).min_by_key(|(at, _)| *at);
         ended
     }
 
@@ -291,14 +302,10 @@ impl ServedQueue {
     }
 }
 
-impl Scan {
-    /// A reconnect replaces every reason, a wake-up only [`ScanReason::Fallback`].
-    fn add_reason(&mut self, reason: ScanReason) {
-        let is_announced = self.reason == ScanReason::Fallback && reason == ScanReason::Notify;
-        if reason == ScanReason::Reconnect || is_announced {
-            self.reason = reason;
-        }
-    }
+/// The reason that counts if there are two. A reconnect replaces every other, a wake-up only [`ScanReason::Fallback`].
+fn stronger(reason: ScanReason, more: ScanReason) -> ScanReason {
+    let is_announced = reason == ScanReason::Fallback && more == ScanReason::Notify;
+    if more == ScanReason::Reconnect || is_announced { more } else { reason }
 }
 
 /// The pause until the next fallback scan. `jitter` (0 to 1) shortens it by up to a tenth, so that workers spread out

@@ -6,6 +6,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt;
+use tokio::task::{AbortHandle, JoinSet};
+
 use super::handler::HandlerError;
 use super::inflight::Key;
 use super::results::JobResults;
@@ -54,6 +57,22 @@ pub(super) struct SessionId {
 pub(super) struct Answer {
     pub session: SessionId,
     pub outcome: Outcome,
+}
+
+/// Answers that the worker waits for. Each is read on a task, because unread ones hold up those behind them, and the main
+/// loop sometimes waits for a statement of its own.
+#[derive(Default)]
+pub(super) struct Answers(pub JoinSet<Answer>);
+
+impl Answers {
+    pub(super) fn add(
+        &mut self,
+        session: SessionId,
+        outcome: impl Future<Output = Outcome> + Send + 'static,
+    ) -> AbortHandle {
+        // Each type of task takes long to compile, so they all have the same.
+        self.0.spawn(outcome.map(move |outcome| Answer { session, outcome }).boxed())
+    }
 }
 
 pub(super) enum Outcome {

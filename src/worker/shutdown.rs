@@ -1,12 +1,10 @@
 //! Stops the worker: jobs may finish within the grace time, and the rest is given back.
 
-use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
 use super::Summary;
-use super::handler::Handler;
 use super::inflight::{RETRY_PAUSE, Stage};
 use super::run::{ANSWER_TIMEOUT, Run};
 use crate::model::WorkerEvent;
@@ -17,7 +15,7 @@ use crate::text::counted;
 /// How often unfinished jobs are given back at the end, if other sessions have locked their rows.
 const TRIES: usize = 5;
 
-impl<H: Handler> Run<H> {
+impl Run {
     /// Ends the worker, which has already stopped claiming.
     pub(super) async fn shut_down(&mut self) -> Summary {
         let mut given_back = self.finish_within_grace().await;
@@ -25,7 +23,9 @@ impl<H: Handler> Run<H> {
         // Processes that handlers have started must exit before another worker can get their jobs.
         self.tasks.shutdown().await;
         self.handler.wait_for_leftovers().await;
-        given_back += self.give_back(|_| true, TRIES).await;
+        given_back += self.give_back_all().await;
+        let ended = (0..self.served.len()).flat_map(|at| self.inflight.in_queue(at));
+        self.unrecorded += ended.filter(|(_, job)| job.stage.has_ended()).count() as u64;
         let unrecorded = self.unrecorded;
         if unrecorded > 0 {
             let jobs = counted(unrecorded, "job");
@@ -59,11 +59,15 @@ impl<H: Handler> Run<H> {
             let now = Instant::now();
             self.ensure_sessions(now);
             self.record_results(now);
+            self.heartbeat(now);
             self.stop_overdue();
             if timeout(self.answer_timeout(), self.renew_leases(now)).await.is_err() {
                 self.drop_sessions();
             }
-            given_back += self.give_back(Stage::is_unstarted, 1).await;
+            // Jobs can't be given back without a session. A new one may open within the grace time.
+            if self.session().is_some() {
+                given_back += self.give_back(Stage::is_unstarted).await.0;
+            }
             // The answer to a claim isn't worth the whole grace time.
             if end.saturating_duration_since(now) + ANSWER_TIMEOUT < grace {
                 self.undo_claims();
@@ -74,7 +78,10 @@ impl<H: Handler> Run<H> {
             let left = end.saturating_duration_since(Instant::now());
             // A claim under way may still bring jobs, which must be given back, too.
             let is_claiming = self.served.iter().any(|served| !served.claims.is_empty());
-            if (self.inflight.is_empty() && !is_claiming) || left.is_zero() {
+            let is_unstarted = |at| self.inflight.in_queue(at).all(|(_, job)| job.stage.is_unstarted());
+            let can_end = self.inflight.is_empty() || self.session().is_some();
+            let is_idle = !is_claiming && can_end && (0..self.served.len()).all(is_unstarted);
+            if is_idle || left.is_zero() {
                 return given_back;
             }
             self.wait_for_end(left.min(RETRY_PAUSE)).await;
@@ -96,67 +103,83 @@ impl<H: Handler> Run<H> {
         }
     }
 
-    /// How long to wait for an answer now: no longer than the first lease of an unfinished job.
+    /// How long to wait for an answer now: no longer than the first lease of a job that still runs.
     fn answer_timeout(&mut self) -> Duration {
         self.inflight.update_deadlines();
         let left = |end: Instant| end.saturating_duration_since(Instant::now());
-        self.inflight.first_stop.map_or(ANSWER_TIMEOUT, |end| left(end).min(ANSWER_TIMEOUT))
+        self.inflight
+            .first_stop
+            .filter(|_| !self.tasks.is_empty())
+            .map_or(ANSWER_TIMEOUT, |end| left(end).min(ANSWER_TIMEOUT))
     }
 
     /// Waits for the next answer or the next handler that ends, at most for `pause`.
     async fn wait_for_end(&mut self, pause: Duration) {
         tokio::select! {
             biased;
-            Some(answer) = self.pending.join_next() => self.take_answer(answer),
+            Some(answer) = self.answers.0.join_next() => self.take_answer(answer),
             Some(done) = self.tasks.join_next_with_id(), if !self.tasks.is_empty() => self.handlers_ended(done),
             () = sleep(pause) => {}
         }
     }
 
-    /// Stops handlers and gives their jobs back to the queues. An attempt that never began doesn't count. Returns how
-    /// many jobs were given back.
-    async fn give_back(&mut self, which: impl Fn(&Stage) -> bool, tries: usize) -> u64 {
-        let mut given_back = 0;
+    /// Gives jobs back to the queues. An attempt that never began doesn't count. Returns how many were given back, and the last
+    /// error. The others stay in flight, because their rows or the table may be locked only for a moment.
+    async fn give_back(&mut self, which: impl Fn(&Stage) -> bool) -> (u64, Option<Error>) {
+        let (mut given_back, mut failure) = (0, None);
         for at in 0..self.served.len() {
             let jobs = self.inflight.in_queue(at).filter(|(_, job)| which(&job.stage));
-            let ids: Vec<String> = jobs.map(|(id, _)| id.to_owned()).collect();
-            let mut rest = Vec::new();
-            let mut ended = HashSet::new();
-            for id in ids {
-                let Some(job) = self.inflight.remove(&(at, id.clone())) else { continue };
-                if job.stage.has_ended() {
-                    ended.insert(id.clone());
-                }
-                rest.push(Giveback { id, token: job.token, started: !job.stage.is_unstarted() });
-            }
-            let before = given_back;
-            let live = self.session().filter(|_| !rest.is_empty());
-            for _ in 0..tries {
-                let Some((_, session)) = &live else { break };
-                let longest = self.answer_timeout();
-                let given = timeout(longest, self.served[at].queue.give_back(session, &rest)).await;
-                match given.unwrap_or(Err(Error::Deadline(longest))) {
-                    Ok(outcome) => {
-                        given_back += outcome.recorded.len() as u64;
-                        rest.retain(|job| outcome.busy.contains(&job.id));
+            let rest: Vec<Giveback> = jobs
+                .map(|(id, job)| {
+                    let started = !job.stage.is_unstarted();
+                    Giveback { id: id.to_owned(), token: job.token.clone(), started }
+                })
+                .collect();
+            let Some((id, session)) = self.session().filter(|_| !rest.is_empty()) else { continue };
+            let queue = self.served[at].queue.clone();
+            let longest = self.answer_timeout();
+            let given = timeout(longest, queue.give_back(&session, &rest)).await;
+            let outcome = match given.unwrap_or(Err(Error::Deadline(longest))) {
+                Ok(outcome) => outcome,
+                Err(error) => {
+                    if error.is_session_lost() {
+                        self.session_lost(id, &error);
                     }
-                    Err(error) => {
-                        let jobs = counted(rest.len() as u64, "job");
-                        self.warn(at, format!("{jobs} kept until the leases expire: {}", error.loss()));
-                        break;
-                    }
+                    failure = Some(error);
+                    continue;
                 }
-                if rest.is_empty() {
-                    break;
-                }
-                // Another session has locked these rows.
-                sleep(RETRY_PAUSE / 5).await;
+            };
+            for job in rest.into_iter().filter(|job| !outcome.busy.contains(&job.id)) {
+                self.inflight.remove(&(at, job.id));
             }
-            self.unrecorded += rest.iter().filter(|job| ended.contains(&job.id)).count() as u64;
-            if let Some((_, session)) = live.filter(|_| given_back > before) {
-                let _ = timeout(self.answer_timeout(), self.served[at].queue.wake(&session)).await;
+            given_back += outcome.recorded.len() as u64;
+            if !outcome.recorded.is_empty() {
+                let _ = timeout(self.answer_timeout(), queue.wake(&session)).await;
             }
         }
-        given_back
+        (given_back, failure)
+    }
+
+    /// Gives back all jobs that are left.
+    async fn give_back_all(&mut self) -> u64 {
+        let mut all = 0;
+        let is_connected = self.session().is_some();
+        let mut why = if is_connected { "their rows are locked" } else { "no connection" }.to_owned();
+        for _ in 0..TRIES {
+            let (given_back, failure) = self.give_back(|_| true).await;
+            all += given_back;
+            if let Some(error) = failure {
+                why = error.loss().to_string();
+            }
+            if self.inflight.is_empty() || self.session().is_none() {
+                break;
+            }
+            sleep(RETRY_PAUSE / 5).await;
+        }
+        if !self.inflight.is_empty() {
+            let jobs = counted(self.inflight.len() as u64, "job");
+            self.note(true, format!("{jobs} kept until the leases expire: {why}"));
+        }
+        all
     }
 }

@@ -4,13 +4,12 @@ use std::time::Instant;
 
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 
-use super::handler::Handler;
 use super::run::{LISTEN_PATIENCE, Reconnect, Run};
 use super::scan::fallback_pause;
 use crate::model::{ScanReason, Step, Wake};
 use crate::postgres::ListenState;
 
-impl<H: Handler> Run<H> {
+impl Run {
     /// Takes a wake-up. It leads to a scan of all queues, and counts as the reason in those that use its channel.
     pub(super) fn take_wake_up(&mut self, wake: Result<Wake, RecvError>) {
         let now = Instant::now();
@@ -95,8 +94,8 @@ impl<H: Handler> Run<H> {
             self.scan_all(ScanReason::Fallback, now);
         }
         if self.served.iter().any(|s| s.debounce.is_due(now)) {
-            // A wake-up scans all queues. In those with other channels it counts as a fallback scan. But if a look from the head is
-            // slow, only the real fallback scan is sure to look there, so nothing may put that off.
+            // A wake-up scans all queues, so the next fallback scan can wait. But if a look from the head is slow, only a fallback
+            // scan is sure to look there.
             if !self.served.iter().any(|served| served.late_looks.is_head_slow()) {
                 self.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
             }

@@ -1,9 +1,9 @@
 //! The commands as a person or a cron job runs them: what they print, their exit codes, and bad input.
 
 use crate::program;
-use crate::program::{Ran, run};
-use crate::support::queue::by_hand;
-use crate::support::{Db, database};
+use crate::program::{Ran, Screen, run};
+use crate::support::queue::{ask, by_hand, number, run as sql};
+use crate::support::{DEADLINE, Db, database, wait_until};
 use pgwake::demo::{Options, Server};
 
 /// A database with the schema, its queues marked as scratch.
@@ -49,9 +49,11 @@ async fn a_hundred_jobs_committed_while_no_worker_runs_are_each_done_once() {
 #[tokio::test]
 async fn migrate_prints_what_it_would_run_and_has_nothing_to_do_after_that() {
     let db = database().await;
-    let printed = run(&["migrate", "--print"], &[], "");
+    let printed = run(&["migrate", "--print", "--queue", "billing", "--outbox", "mails"], &[], "");
     assert_eq!(printed.code, 0);
-    by_hand(&db.connect().await, &printed.out).await.unwrap();
+    let client = db.connect().await;
+    by_hand(&client, &printed.out).await.unwrap();
+    client.batch_execute("table pgwake.billing; table pgwake.mails").await.unwrap();
     let again = run(&["migrate", db.conninfo()], &[], "");
     assert!(again.out.contains("nothing to do"), "{again:?}");
 }
@@ -230,7 +232,7 @@ async fn release_has_the_guards_of_the_screen() {
     let dry = with(&["release", "--expired", "--dry-run", "--profile", "jobs"]);
     assert_eq!((dry.code, dry.out.contains("would release 2 expired leases")), (0, true), "{dry:?}");
     fails(&with(&["release", "4", "--yes"]), 1, &["job 4: only a running job", "ready"]);
-    fails(&with(&["release", "99", "--yes"]), 1, &["there is no job 99"]);
+    fails(&with(&["release", "99", "--yes"]), 1, &["have no job 99"]);
     fails(&with(&["release", "3", "--yes"]), 1, &["job 3:", "hasn't expired", "alive", "--live"]);
     fails(&with(&["release", "x", "--yes"]), 1, &["job x"]);
 
@@ -291,7 +293,7 @@ async fn retry_give_up_and_run_now_have_the_guards_of_the_screen() {
     for command in ["retry", "give-up", "run-now"] {
         fails(&with(&[command]), 2, &["job ids", "--all"]);
         fails(&with(&[command, "1"]), 2, &[command, "isn't a terminal", "--yes"]);
-        fails(&with(&[command, "99", "--yes"]), 1, &["there is no job 99", "jobs and outbox"]);
+        fails(&with(&[command, "99", "--yes"]), 1, &["have no job 99", "jobs and outbox"]);
         fails(&with(&[command, "x", "--yes"]), 1, &["job x"]);
         fails(&with(&[command, "99", "--yes", "--profile", "jobs"]), 1, &["job 99: not in queue jobs"]);
     }
@@ -316,6 +318,10 @@ async fn retry_give_up_and_run_now_have_the_guards_of_the_screen() {
     .unwrap();
     let target = ["retry", "1", "--yes", "-d", "@prod", "--config", read_only.to_str().unwrap()];
     fails(&run(&target, &[], ""), 1, &["@prod is read-only"]);
+    std::fs::write(&read_only, "read_only = true\n").unwrap();
+    let config = read_only.to_str().unwrap();
+    let all = ["job", "retry", "--all", "--yes", "--config", config, "-d", db.conninfo()];
+    fails(&run(&all, &[], ""), 1, &["read_only = true"]);
     assert_eq!(state().await, before);
 
     let retried = with(&["retry", "1", "--yes", "--reason", "smtp is back"]);
@@ -543,4 +549,101 @@ async fn enqueue_prints_a_sentence_on_a_terminal_and_the_id_alone_for_scripts() 
     let mut screen = program::Screen::start(&args, &[], (80, 24));
     screen.wait("the sentence", |text| text.contains("job 2 added to jobs"));
     assert_eq!(screen.end().0, 0);
+}
+
+#[tokio::test]
+async fn options_before_a_command_are_refused_and_not_ignored() {
+    let db = scratch().await;
+    for (args, option) in [
+        (&["--read-only", "job", "retry", "--all", "--yes"][..], "--read-only"),
+        (&["shop", "migrate"], "[CONNINFO"),
+        (&["job", "--json", "leases"], "--json"),
+    ] {
+        fails(&run(args, &[], ""), 2, &[option, "doesn't apply to"]);
+    }
+    let ran = run(&["-d", db.conninfo(), "job", "leases"], &[], "");
+    assert_eq!(ran.code, 0, "-d works anywhere: {ran:?}");
+}
+
+#[tokio::test]
+async fn an_empty_value_never_means_all_jobs() {
+    let db = scratch().await;
+    let jobs = "insert into pgwake.jobs (job_type, status, last_error, finished_at)
+                values ('t', 'failed', 'e', now()), ('t', 'ready', 'e', null)";
+    sql(&db.connect().await, jobs).await;
+    for args in [
+        &["retry", "--error", ""][..],
+        &["retry", "--cause", ""],
+        &["pause", ""],
+        &["resume", ""],
+        // expired leases are something else
+        &["give-up", "--expired"],
+    ] {
+        let ran = run(&[args, &["--yes", "--queue", "jobs", "-d", db.conninfo()]].concat(), &[], "");
+        fails(&ran, 2, &[]);
+    }
+    let states = "select string_agg(status, ' ' order by status) from pgwake.jobs";
+    assert_eq!(ask(&db.connect().await, states).await.as_deref(), Some("failed ready"));
+}
+
+#[tokio::test]
+async fn ctrl_c_ends_a_list_of_jobs_and_the_rest_is_named() {
+    let db = scratch().await;
+    let client = db.connect().await;
+    let slow = "create function slow() returns trigger language plpgsql as
+                  $$ begin perform pg_sleep(1); return new; end $$;
+                create trigger slow before update on pgwake.jobs for each row execute function slow();
+                insert into pgwake.jobs (job_type) select 't' from generate_series(1, 20)";
+    sql(&client, slow).await;
+    let ids: Vec<String> = (1..=20).map(|id| id.to_string()).collect();
+    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
+    let args = [&["job", "give-up", "--yes", "--queue", "jobs", "-d", db.conninfo()], &ids[..]].concat();
+    let mut screen = Screen::start(&args, &[], (120, 30));
+    screen.wait_for("job 1 given up");
+    let at_work = "select count(*) from pg_stat_activity where wait_event = 'PgSleep' and datname = current_database()";
+    wait_until("the next one", DEADLINE, async || (number(&client, at_work).await > 0).then_some(())).await;
+    screen.press("\u{3}");
+    screen.wait_for(" not tried");
+    assert_eq!(screen.end().0, 1, "{}", screen.text());
+    assert!(number(&client, "select count(*) from pgwake.jobs where status = 'ready'").await > 10);
+}
+
+#[tokio::test]
+async fn an_answer_that_got_lost_is_not_called_a_failure() {
+    let db = scratch().await;
+    let killer = "create function killer() returns trigger language plpgsql as
+                    $$ begin perform pg_terminate_backend(pg_backend_pid()); return new; end $$;
+                  insert into pgwake.jobs (job_type) values ('t');
+                  create trigger killer before insert or update on pgwake.jobs for each row execute function killer()";
+    sql(&db.connect().await, killer).await;
+    let ran = run(&["give-up", "1", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
+    fails(&ran, 1, &["unknown whether anything was changed"]);
+    let ran = run(&["enqueue", "t", "{}", "-d", db.conninfo()], &[], "");
+    fails(&ran, 1, &["unknown whether anything was added"]);
+}
+
+#[tokio::test]
+async fn status_ends_when_nobody_reads_it_any_more() {
+    let db = scratch().await;
+    let watch = format!(
+        "\"$PGWAKE\" status --json --watch --interval 200ms '{}' | head -1 | cut -c1; echo it has ended",
+        db.conninfo()
+    );
+    Screen::shell(&watch, &[], (120, 20)).wait_for("it has ended");
+}
+
+#[tokio::test]
+async fn a_migration_that_waits_says_for_whom() {
+    let db = scratch().await;
+    let (client, other) = (db.connect().await, db.connect().await);
+    let another = format!("select pg_advisory_lock({})", 0x7067_7761_6b65_i64);
+    for lock in [another.as_str(), "lock table pgwake.jobs"] {
+        client.batch_execute("delete from pgwake.schema_history where version >= 12").await.unwrap();
+        other.batch_execute(&format!("set application_name = 'psql'; begin; {lock}")).await.unwrap();
+        let mut screen = Screen::start(&["migrate", db.conninfo()], &[], (120, 30));
+        let line = screen.wait_for("waiting for");
+        assert!(line.contains("(psql)"), "{lock}: {line}");
+        other.batch_execute("commit; select pg_advisory_unlock_all()").await.unwrap();
+        assert_eq!(screen.end().0, 0);
+    }
 }

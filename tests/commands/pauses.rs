@@ -32,7 +32,8 @@ async fn a_paused_type_waits_without_an_alarm_and_goes_on_after_a_resume() {
     assert_eq!(claimed.as_deref(), Some("pdf"));
 
     assert_eq!(pgwake(&["pause", "--all", "--yes"]).code, 0);
-    assert!(pgwake(&["resume", "pdf", "--yes"]).out.contains("the whole queue is paused"));
+    let ran = pgwake(&["resume", "pdf", "--yes"]);
+    assert!(ran.code == 1 && ran.err.contains("the whole queue is paused"), "pdf is still paused: {ran:?}");
     assert_eq!(pgwake(&["resume", "--all", "--yes"]).out, "jobs: all jobs resumed\n");
     assert_eq!(number(&client, "select count(*) from pgwake.claim('w')").await, 1);
 }

@@ -131,7 +131,10 @@ async fn a_release_is_in_the_librarys_own_terms_and_a_lease_that_moved_on_is_lef
     let db = with(RIVER).await;
     let client = db.connect().await;
     let dry = ok(&["release", "--dry-run", "-d", db.conninfo(), "4"]);
-    assert!(dry.contains("may end the new run"), "it says what a late result does: {dry}");
+    assert!(
+        dry.contains("the job may be marked as done while a new worker still runs it"),
+        "it says what a late result does: {dry}"
+    );
     ok(&["release", "--live", "--yes", "-d", db.conninfo(), "4"]);
     let row = client
         .query_one("select state::text, attempt, finalized_at is null from river_job where id = 4", &[]);

@@ -3,7 +3,6 @@
 use crate::program::run as pgwake;
 use crate::support::queue::{ask, conninfo, migrated, number, refusal, run};
 use crate::support::{backend_pid, connect};
-use pgwake::config::{Sampling, Thresholds};
 use pgwake::queue::ROLES;
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
@@ -44,11 +43,8 @@ async fn the_watcher_sees_everything_of_the_queues_and_the_operator_mends_them_a
 
     // the watcher: every figure of the queues is read
     let setup = Setup {
-        conninfo: conninfo(&as_role("alice")),
         profiles: ["jobs", "outbox"].map(|name| builtin(name).unwrap().unwrap()).to_vec(),
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
+        ..Setup::new(conninfo(&as_role("alice")))
     };
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     for s in sampler.sample().await.unwrap() {

@@ -7,7 +7,6 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use crate::support::DEADLINE;
 use crate::support::queue::{conninfo, run};
 use pgwake::demo::{Options, Server};
 use pgwake::postgres::{Error, Purpose, Session};
@@ -101,7 +100,7 @@ fn to(host: &str, port: u16, more: &str) -> String {
 
 async fn is_encrypted(session: &Session) -> bool {
     let sql = "select ssl from pg_stat_ssl where pid = pg_backend_pid()";
-    session.query_one(sql, &[], DEADLINE).await.unwrap().get(0)
+    session.query_one(sql, &[]).await.unwrap().get(0)
 }
 
 #[tokio::test]
@@ -137,6 +136,20 @@ async fn the_second_host_is_tried_when_the_first_is_not_there() {
         to("127.0.0.1,127.0.0.1", 1, "").replace("port=1", &format!("port={gone},{}", plain().port()));
     let session = open(&text).await.unwrap_or_else(|e| panic!("{e}"));
     assert!(session.pid() > 0);
+}
+
+#[tokio::test]
+async fn after_a_failover_the_dead_host_costs_its_time_only_once() {
+    let dead = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    dead.set_nonblocking(true).unwrap();
+    let ports = format!("port={},{}", dead.local_addr().unwrap().port(), plain().port());
+    let both = to("127.0.0.1,127.0.0.1", 1, "connect_timeout=2 target_session_attrs=read-write")
+        .replace("port=1", &ports);
+    open(&both).await.unwrap();
+    assert!(dead.accept().is_ok(), "the first host comes first");
+    while dead.accept().is_ok() {}
+    open(&both).await.unwrap();
+    assert!(dead.accept().is_err(), "the second connection doesn't try it again");
 }
 
 #[tokio::test]
@@ -262,7 +275,7 @@ async fn every_session_says_what_it_is_for_and_has_its_limits() {
             "select current_setting('application_name'), current_setting('default_transaction_read_only'),
                            current_setting('statement_timeout'), current_setting('lock_timeout'),
                            current_setting('idle_in_transaction_session_timeout'), pg_backend_pid()";
-        let row = session.query_one(show, &[], DEADLINE).await.unwrap();
+        let row = session.query_one(show, &[]).await.unwrap();
         assert_eq!((row.get::<_, &str>(0), row.get::<_, &str>(1)), (name, read_only));
         for limit in 2..5 {
             assert_ne!(row.get::<_, &str>(limit), "0", "no limit");
@@ -280,7 +293,7 @@ async fn a_lost_session_says_why_with_its_sqlstate() {
     run(&admin, &kill).await;
     let loss = session.wait_ended().await;
     assert_eq!(loss.sqlstate.as_deref(), Some("57P01"), "{loss}");
-    let error = session.query("select 1", &[], DEADLINE).await.unwrap_err();
+    let error = session.query("select 1", &[]).await.unwrap_err();
     assert!(error.is_session_lost());
     assert_eq!(error.sqlstate(), Some("57P01"), "not merely closed: {error}");
 }
@@ -289,7 +302,7 @@ async fn a_lost_session_says_why_with_its_sqlstate() {
 async fn a_statement_without_an_answer_is_given_up_at_its_deadline() {
     let session = open(&plain().conninfo("postgres")).await.unwrap();
     let begin = Instant::now();
-    let error = session.query("select pg_sleep(60)", &[], Duration::from_millis(100)).await.unwrap_err();
+    let error = session.batch("select pg_sleep(60)", Duration::from_millis(100)).await.unwrap_err();
     assert!(matches!(error, Error::Deadline(_)), "{error}");
     assert!(begin.elapsed() < Duration::from_secs(20));
     assert!(error.is_session_lost());

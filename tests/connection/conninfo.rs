@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use crate::certs::{Files, chmod};
 use crate::program::Screen;
-use crate::support::DEADLINE;
 use crate::support::queue::conninfo;
 use pgwake::demo::{Options, Server};
 use pgwake::postgres::{self, Conninfo, Error, Purpose, Session};
@@ -49,7 +48,7 @@ async fn open(conninfo: &Conninfo) -> Result<Session, Error> {
 }
 
 async fn one(session: &Session, sql: &str) -> String {
-    session.query_one(sql, &[], DEADLINE).await.unwrap().get(0)
+    session.query_one(sql, &[]).await.unwrap().get(0)
 }
 
 fn encoded(text: &str) -> String {

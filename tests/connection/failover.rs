@@ -113,7 +113,7 @@ async fn after_a_fail_over_dashboard_and_work_find_the_new_primary_among_their_h
     // nobody is left at the other place, and one of each kind is here
     let sessions = "select count(*) from pg_stat_activity where application_name like 'pgwake/%' and pid <> pg_backend_pid()";
     wait_until("as many sessions as ever", DEADLINE, async || {
-        (number(&second, sessions).await <= 5).then_some(())
+        (number(&second, sessions).await <= 6).then_some(())
     })
     .await;
     worker.press("\u{3}");

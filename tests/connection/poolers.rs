@@ -109,13 +109,13 @@ async fn what_reads_only_and_within_limits_does_so_through_a_pooler_too() {
     let conninfo = Conninfo::resolve(&conninfo, &|_| None).unwrap();
     let session = Session::connect(&conninfo, Purpose::Stats).await.unwrap();
     assert!(session.is_shared());
-    let refused = session.rows("delete from pg_description where false", &[]).await.unwrap_err();
+    let refused = session.query("delete from pg_description where false", &[]).await.unwrap_err();
     assert_eq!(refused.sqlstate(), Some("25006"));
     session.set(&[("statement_timeout", "50")]).await.unwrap();
-    let slow = session.rows("select pg_sleep(30)", &[]).await.unwrap_err();
+    let slow = session.query("select pg_sleep(30)", &[]).await.unwrap_err();
     assert_eq!(slow.sqlstate(), Some("57014"));
     // and the next statement is well again
-    assert_eq!(session.rows("select 1", &[]).await.unwrap().len(), 1);
+    assert_eq!(session.query("select 1", &[]).await.unwrap().len(), 1);
     let direct =
         pgwake::postgres::Options { conninfo: Some(db.conninfo().to_owned()), ..Default::default() };
     let direct = Conninfo::resolve(&direct, &|_| None).unwrap();

@@ -5,7 +5,6 @@ use crate::program::Screen;
 use crate::support::queue::*;
 use crate::support::standby::{NAME, Pair, pair};
 use crate::support::{DEADLINE, connect, database_on, wait_until};
-use pgwake::config::{Sampling, Thresholds};
 use pgwake::demo::Halt;
 use pgwake::model::{Pin, PinKind};
 use pgwake::sampler::{Setup, SlowSampler};
@@ -22,13 +21,7 @@ async fn queues(settings: &[(&str, &str)]) -> (Pair, String) {
 }
 
 async fn pins(text: &str) -> Vec<Pin> {
-    let setup = Setup {
-        conninfo: conninfo(text),
-        profiles: Vec::new(),
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
-    };
+    let setup = Setup::new(conninfo(text));
     SlowSampler::new(setup).pass().await.unwrap()[0].pins.current().unwrap().clone()
 }
 

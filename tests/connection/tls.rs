@@ -6,7 +6,6 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::certs::{Authority, Files, Issued, Wanted, chmod, openssl, self_signed};
-use crate::support::DEADLINE;
 use crate::support::queue::{conninfo, run};
 use pgwake::demo::{Options, Server};
 use pgwake::postgres::{Conninfo, Error, Purpose, Session};
@@ -96,7 +95,7 @@ async fn open(text: &str) -> Result<Session, Error> {
 async fn let_in(text: &str) -> Option<String> {
     let session = open(text).await.unwrap_or_else(|e| panic!("{text}: {e}"));
     let sql = "select version from pg_stat_ssl where pid = pg_backend_pid()";
-    session.query_one(sql, &[], DEADLINE).await.unwrap().get(0)
+    session.query_one(sql, &[]).await.unwrap().get(0)
 }
 
 async fn refused(text: &str) -> String {

@@ -105,6 +105,7 @@ fn a_recording_replays_to_the_same_screens_to_the_letter() {
     }
     assert_eq!(next, events.len(), "the last moment is the last event's");
     let recording = record::read(bytes.as_slice()).unwrap();
+    assert_eq!((&recording.events, &recording.broken), (&events, &None));
     let setup: Setup = serde_json::from_value(recording.about).unwrap();
     let mut playback = Playback::new(setup, recording.events);
     let mut app = playback.app();

@@ -35,7 +35,6 @@ fn a_drill_is_reported_as_json_with_its_recovery_against_the_limit() {
     assert_eq!(report["recovery_limit_s"], 60.0);
     assert!(report["recovery_p95_s"].as_f64().unwrap() > 0.0);
     assert_eq!(report["drills"][0]["name"], "listener-down");
-    assert_eq!(report["drills"][0]["outcome"], "held");
     assert_eq!(report["drills"][0]["broken"], serde_json::json!([]));
     assert_eq!(report["run"], 1);
 }

@@ -10,7 +10,6 @@ use crate::support::queue::{conninfo, migrated, session};
 use crate::support::server;
 use chrono::DateTime;
 use pgwake::config::keys::Key;
-use pgwake::config::{Sampling, Thresholds};
 use pgwake::model::*;
 use pgwake::postgres::Session;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
@@ -203,13 +202,7 @@ async fn nothing_that_a_terminal_obeys_gets_from_a_row_to_the_terminal() {
         TestRunner::new_with_rng(Config::default(), TestRng::deterministic_rng(RngAlgorithm::ChaCha));
     let texts = hostile();
     let mut text = || texts.new_tree(&mut runner).unwrap().current();
-    let setup = Setup {
-        conninfo: conninfo(db.conninfo()),
-        profiles: Vec::new(),
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
-    };
+    let setup = Setup::new(conninfo(db.conninfo()));
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let mut slow = SlowSampler::new(setup);
     let mut marked = 0;

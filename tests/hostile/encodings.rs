@@ -9,7 +9,7 @@ use crate::shop::{Shape, figure, shop, shop_in, unknown};
 use crate::support;
 use crate::support::queue::{ask, conninfo, migrate_in, number, run};
 use crate::support::{Db, database, server};
-use pgwake::config::{Sampling, Thresholds};
+use pgwake::config::Thresholds;
 use pgwake::sampler::{Sampler, Setup};
 
 /// What one look may cost: some kilobytes, however large the rows are.
@@ -216,13 +216,7 @@ async fn a_statement_of_another_database_in_another_encoding_hides_no_session() 
     let also = here.connect().await;
     run(&also, "begin; select 'still here'").await;
     let thresholds = Thresholds { long_transaction_s: 0.0, ..Thresholds::default() };
-    let setup = Setup {
-        conninfo: conninfo(here.conninfo()),
-        profiles: Vec::new(),
-        sampling: Sampling::default(),
-        thresholds,
-        read_only: None,
-    };
+    let setup = Setup { thresholds, ..Setup::new(conninfo(here.conninfo())) };
     let mut sampler = Sampler::connect(setup).await.unwrap();
     let sample = sampler.sample().await.unwrap().remove(0);
     let sessions = sample.sessions.current().unwrap_or_else(|| panic!("{:?}", sample.sessions.trouble()));

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::shop::{Shape, Shop, figure, shop, unknown};
 use crate::support::queue::{LONG, OVER, act, act_on_all, ask, claim, key, number, release_expired, shown};
 use pgwake::model::{Event, Intent, JobAction, JobMatch};
-use pgwake::queue::{Failure, Giveback};
+use pgwake::queue::{ClaimRequest, Failure, Giveback};
 
 /// Held, and who holds which.
 async fn held(shop: &Shop) -> i64 {
@@ -300,4 +300,30 @@ async fn a_view_is_watched_and_never_written_to_and_says_so() {
         Some(Event::Job(job)) => assert!(job.found.current().is_some_and(Option::is_some), "{job:?}"),
         other => panic!("{other:?}"),
     }
+}
+
+#[tokio::test]
+async fn many_jobs_are_changed_only_in_the_partition_where_each_was_shown() {
+    let shop =
+        shop(Shape { partition: "partition by range (id)", after: BY_RANGE, ..Shape::default() }).await;
+    // one transaction, and each mail has an sms in its place in the other partition
+    shop.sql(
+        "insert into shop.work (id, kind) values (1, 'mail'), (2, 'sms'), (101, 'sms'), (102, 'mail')",
+    )
+    .await;
+    let ran = shop.run(&["give-up", "--type", "mail", "--yes"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let dead = "select string_agg(id::text, ' ' order by id) from shop.work where state = 'dead'";
+    assert_eq!(ask(&shop.client, dead).await.as_deref(), Some("1 102"));
+}
+
+#[tokio::test]
+async fn claims_go_on_after_an_id_gets_another_type() {
+    let shop = shop(Shape { id: "int primary key", ..Shape::default() }).await;
+    shop.sql("insert into shop.work (id) values (1), (2)").await;
+    assert_eq!(claim(&shop.session, &shop.queue, "w", 1, LONG).await.len(), 1);
+    shop.sql("alter table shop.work alter id type bigint").await;
+    // the prepared statement can't return another type, so it's planned again for the next claim
+    let _ = shop.queue.claim_request(&shop.session, &ClaimRequest::new("w", 1, LONG)).await;
+    assert_eq!(claim(&shop.session, &shop.queue, "w", 1, LONG).await.len(), 1);
 }

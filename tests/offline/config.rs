@@ -143,9 +143,9 @@ fn everything_that_is_given_is_taken() {
     assert_eq!(s.keys.lookup(Key::F(12), |_| true), Some(Action::Suspend));
     assert_eq!(s.keys.lookup(Key::Ctrl('l'), |_| true), Some(Action::Down));
     let target = |name: &str| s.targets.iter().find(|t| t.name == name).unwrap();
-    assert_eq!(target("eu-west.1").conninfo(), r"dbname='o\'brien\\s'");
+    assert_eq!(target("eu-west.1").conninfo, r"dbname='o\'brien\\s'");
     assert_eq!(target("eu-west.1").bar.as_deref(), Some("208"));
-    assert!(target("production").conninfo().contains("port=5433"));
+    assert!(target("production").conninfo.contains("port=5433"));
     assert_eq!(target("production").profiles, ["jobs", "outbox"]);
 }
 

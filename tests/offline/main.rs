@@ -19,4 +19,5 @@ mod install;
 mod layers;
 mod make_recordings;
 mod pictures;
+mod text;
 mod version;

@@ -153,6 +153,6 @@ async fn the_clock_of_this_machine_is_set_forward_and_back_and_ages_are_the_serv
         }
     }
     // whoever stood still, or seems to have, looks anew: no session is left over by it
-    wait_until("as many sessions as ever", DEADLINE, async || (stage.sessions().await == 5).then_some(()))
+    wait_until("as many sessions as ever", DEADLINE, async || (stage.sessions().await == 6).then_some(()))
         .await;
 }

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use pgwake::postgres::{Conninfo, Options, Purpose, Session};
-use pgwake::queue::{Queue, detect};
+use pgwake::queue::{Queue, open_all};
 use tokio_postgres::NoTls;
 
 /// Longest that one pass over a library's table may take, on a machine that does other things.
@@ -21,7 +21,7 @@ pub async fn detected(conninfo: &str) -> Result<(Conninfo, Session, Vec<Queue>),
     let options = Options { conninfo: Some(conninfo.to_owned()), ..Options::default() };
     let place = Conninfo::resolve(&options, &|_| None).map_err(|e| e.to_string())?;
     let session = Session::connect(&place, Purpose::Stats).await.map_err(|e| e.to_string())?;
-    let queues = detect(&session).await.map_err(|e| e.to_string())?;
+    let queues = open_all(&session, &[]).await.map_err(|e| e.to_string())?;
     Ok((place, session, queues))
 }
 

@@ -48,6 +48,10 @@ async fn worker(db: &Db, queue: Queue, tally: Arc<Tally>, n: u32) {
         let lease = if round % 2 == 0 { OVER } else { LONG };
         let claims: Vec<_> =
             claim(&one, &queue, &format!("w{n}"), 25, lease).await.iter().map(key).collect();
+        if round % 4 == 2 {
+            // It crashes, and its leases have expired already.
+            continue;
+        }
         let (done, fail) = claims.split_at(usize::from(round % 5 == 0 && !claims.is_empty()));
         let failure = |(id, token): &(String, String)| Failure {
             id: id.clone(),

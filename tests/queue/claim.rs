@@ -276,7 +276,7 @@ async fn a_claim_from_a_mark_passes_over_what_was_due_before_it_and_the_head_doe
     for (_db, session, queue) in every_builtin().await {
         fill(&session, &queue, 2).await;
         let last = queue.claim_request(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().last_due;
-        let after = last.less(Duration::from_secs(2)).max(last.less(Duration::from_secs(0)));
+        let after = last.earlier_by(Duration::from_secs(2)).max(last.earlier_by(Duration::from_secs(0)));
         assert_eq!(
             queue.claim_request(&session, &from(after, LONG)).await.unwrap().jobs.len(),
             1,
@@ -285,7 +285,7 @@ async fn a_claim_from_a_mark_passes_over_what_was_due_before_it_and_the_head_doe
         );
         fill(&session, &queue, 1).await;
         let beyond = last
-            .less(Duration::ZERO)
+            .earlier_by(Duration::ZERO)
             .max(queue.claim_request(&session, &ClaimRequest::new("w", 5, LONG)).await.unwrap().last_due);
         assert_eq!(queue.claim_request(&session, &from(beyond, OVER)).await.unwrap().jobs.len(), 0);
     }

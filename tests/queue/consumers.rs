@@ -1,7 +1,10 @@
 //! Workers in any language: plain SQL on the tables, and the functions that claim and end jobs.
 
-use crate::support::queue::{ask, migrated, number, refusal, run};
+use std::time::Duration;
+
+use crate::support::queue::{LONG, ask, claim_one, key, migrated, number, refusal, run, with_queue};
 use crate::support::{DEADLINE, Db, wait_until};
+use pgwake::queue::Failure;
 use tokio_postgres::Client;
 
 /// The claim that tutorials teach: state, worker, lease and attempts, but no token.
@@ -266,4 +269,53 @@ async fn a_worker_that_uses_them_is_reported_and_never_waits_for_its_other_sessi
         (number(&client, both).await >= 3).then_some(())
     })
     .await;
+}
+
+/// A handler inserts rows that refer to its job, and commits only at its end.
+#[tokio::test]
+async fn a_job_that_an_open_transaction_refers_to_can_be_claimed_renewed_and_ended() {
+    let (db, session, queue) = with_queue("jobs").await;
+    let (client, handler) = (one_job(&db).await, db.connect().await);
+    run(&client, "create table imports (job bigint references pgwake.jobs)").await;
+    run(&handler, "begin; insert into imports select id from pgwake.jobs").await;
+    let job = claim_one(&session, &queue, "w", LONG).await;
+    let renewed = queue.renew(&session, &[key(&job)], LONG).await.unwrap();
+    assert_eq!(renewed.recorded, [job.id.clone()]);
+    let failure =
+        Failure { id: job.id.clone(), token: job.token, error: "e".into(), delay: Duration::ZERO };
+    assert_eq!(queue.failed(&session, &[failure]).await.unwrap().recorded, [job.id]);
+    assert_eq!(number(&client, "select count(*) from pgwake.claim('w')").await, 1);
+    run(&handler, "commit").await;
+}
+
+#[tokio::test]
+async fn jobs_whose_last_lease_expired_dont_take_the_places_of_others() {
+    let db = migrated().await;
+    let client = one_job(&db).await;
+    run(
+        &client,
+        "select pgwake.claim('w'); select pgwake.publish('t', null); select pgwake.claim_messages('w')",
+    )
+    .await;
+    run(&client, &format!("{EXPIRE}, attempts = max_attempts")).await;
+    run(&client, "update pgwake.outbox set locked_until = now() - interval '1 second', expiries = 99")
+        .await;
+    run(&client, "select pgwake.enqueue('mail'); select pgwake.publish('t', null)").await;
+    run(&client, "select pgwake.enqueue('mail'); select pgwake.publish('t', null)").await;
+    for (claim, table, running) in
+        [("claim", "jobs", "running"), ("claim_messages", "outbox", "PROCESSING")]
+    {
+        // The second one has expired, too, but has attempts left.
+        let leased = format!(
+            "update pgwake.{table} set status = '{running}', locked_by = 'x', locked_until = now() - interval '1 ms'
+             where id = 2"
+        );
+        run(&client, &leased).await;
+        for _ in 0..2 {
+            let claimed = format!("select count(*) from pgwake.{claim}('w', null, 1)");
+            assert_eq!(number(&client, &claimed).await, 1, "{table}");
+        }
+        let failed = format!("select count(*) from pgwake.{table} where lower(status) = 'failed'");
+        assert_eq!(number(&client, &failed).await, 1, "{table}");
+    }
 }

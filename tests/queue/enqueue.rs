@@ -55,7 +55,7 @@ async fn what_the_server_refuses_names_the_lines_of_the_batch_and_adds_none_of_t
     let ran = run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &lines);
     failed(&ran, "lines 1001 to 2000 of standard input");
     failed(&ran, "no_13");
-    failed(&ran, "none of these jobs was added, 1000 from earlier lines were");
+    failed(&ran, "nothing was added; 1000 jobs from earlier lines were added");
     assert_eq!(number(&client, "select count(*) from pgwake.jobs").await, 1000);
     let ran = run(&["enqueue", "mail", "1013", "-d", db.conninfo()], &[], "");
     failed(&ran, "nothing was added");

@@ -317,9 +317,9 @@ async fn solid_queue_is_found_counted_and_changed_in_its_own_terms() {
                   update solid_queue_claimed_executions set process_id = 2 where job_id = 11",
         over: "delete from solid_queue_processes where id = 2",
         released: ["states = 'ready'", "states = 'ready'"],
-        retried: Ok("states = 'ready'"),
+        retried: Ok("states = 'scheduled'"),
         given_up: Err("discards by deleting"),
-        made_due: Ok("states = 'ready'"),
+        made_due: Ok("states = 'scheduled'"),
     })
     .await;
 }

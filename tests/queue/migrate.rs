@@ -5,14 +5,16 @@ use std::time::{Duration, Instant};
 
 use crate::support::database;
 use crate::support::notifications::Ears;
-use crate::support::queue::{ask, by_hand, migrated, number, open_profile, refusal, run, session_for};
-use pgwake::postgres::Purpose;
+use crate::support::queue::{
+    ask, by_hand, conninfo, migrated, number, open_profile, refusal, run, session_for,
+};
+use pgwake::postgres::{Purpose, Session};
 use pgwake::queue::{migrate, migrations};
 
 const CHECK: &str = "23514";
 
 /// The version that the newest migration brings.
-const NEWEST: i64 = 13;
+const NEWEST: i64 = 14;
 
 const TABLES: &str = "select string_agg(c.relname, ' ' order by c.relname) from pg_class c
     where c.relnamespace = 'pgwake'::regnamespace and c.relkind = 'r' and c.relname <> 'schema_history'";
@@ -422,4 +424,31 @@ async fn workers_and_roles_of_the_last_release_go_on_with_the_new_schema_and_new
     let granted = "select has_column_privilege('teller', 'pgwake.outbox', 'expiries', 'update')";
     assert_eq!(ask(&client, granted).await.unwrap(), "true");
     run(&client, "drop owned by teller; drop role teller").await;
+}
+
+#[tokio::test]
+async fn a_role_that_owns_the_schema_needs_no_right_to_create_others() {
+    let db = database().await;
+    let owner = format!("owner_{}", db.name);
+    let client = db.connect().await;
+    run(&client, &format!("create role {owner} login; create schema pgwake authorization {owner}")).await;
+    let as_owner = conninfo(&format!("{} user={owner}", db.conninfo()));
+    let session = Session::connect(&as_owner, Purpose::Command).await.unwrap();
+    assert_eq!(migrate(&session).await.unwrap().version, NEWEST);
+    session.close().await;
+}
+
+#[tokio::test]
+async fn a_queue_gets_no_name_that_would_break_its_functions() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    for name in ["order", "left", "claim", "finish_many", "jobs"] {
+        assert_eq!(
+            refusal(&client, &format!("select pgwake.create_queue('{name}')")).await,
+            "42710",
+            "{name}"
+        );
+    }
+    run(&client, "select pgwake.create_queue('claims'), pgwake.create_queue('orders')").await;
+    run(&client, "select pgwake.enqueue_orders('t'); select pgwake.claim_orders('w')").await;
 }

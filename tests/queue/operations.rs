@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use crate::support::Db;
 use crate::support::notifications::Ears;
 use crate::support::queue::{
-    LONG, OVER, ask, claim, claim_one, conninfo, fill, key, number, run, with_queue,
+    LONG, OVER, ask, claim, claim_one, conninfo, fill, key, migrated, number, run, with_queue,
 };
 use pgwake::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Preview, Which};
 use pgwake::operations::Operator;
@@ -155,4 +155,19 @@ async fn a_full_notification_queue_stops_no_operation() {
         ended.text
     );
     assert_eq!(ears.take().await, []);
+}
+
+#[tokio::test]
+async fn operations_work_again_once_the_server_is_writable() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    let read_only =
+        |to: &str| format!("alter database {} set default_transaction_read_only = {to}", db.name);
+    run(&client, &read_only("on")).await;
+    let (mut operator, _) = operator(&db);
+    operator.open_session().await.unwrap();
+    run(&client, &format!("set transaction_read_only = off; {}", read_only("off"))).await;
+    let pause = Operation::Pause { queue: "jobs".into(), job_type: "mail".into(), on: true };
+    let preview = operator.preview(&pause).await.unwrap();
+    assert!(operator.run(&preview).await.unwrap().ok);
 }

@@ -118,7 +118,7 @@ async fn an_expired_message_is_found_from_the_mark_although_its_place_is_before_
     let client = db.connect().await;
     for queue in &queues {
         refill(&client, &queue.profile().relation()).await;
-        let mark = Mark::at(chrono::Utc::now()).less(Duration::from_secs(20));
+        let mark = Mark::at(chrono::Utc::now()).earlier_by(Duration::from_secs(20));
         assert_eq!(claim_in_pairs(&session, queue, None, mark).await, ["expired", "expired retry"]);
     }
 }

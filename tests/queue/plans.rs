@@ -222,14 +222,13 @@ async fn the_outbox_is_read_by_its_indexes_on_stale_statistics() {
 async fn a_statement_that_fails_leaves_nothing_prepared_and_one_that_works_is_prepared_once() {
     let (_db, session, _queue) = with_queue("jobs").await;
     let prepared = async || {
-        let rows = session.rows("select count(*) from pg_prepared_statements", &[]).await.unwrap();
+        let rows = session.query("select count(*) from pg_prepared_statements", &[]).await.unwrap();
         rows[0].get::<_, i64>(0)
     };
     let before = prepared().await;
-    let deadline = std::time::Duration::from_secs(5);
     for _ in 0..3 {
         let error = session
-            .query_prepared("select (1 / $1)::text", &[pgwake::postgres::Arg::Int(0)], deadline)
+            .query_prepared("select (1 / $1)::text", &[pgwake::postgres::Arg::Int(0)])
             .await
             .unwrap_err();
         assert_eq!(error.sqlstate(), Some("22012"), "{error}");
@@ -237,7 +236,7 @@ async fn a_statement_that_fails_leaves_nothing_prepared_and_one_that_works_is_pr
     assert_eq!(prepared().await, before);
     for _ in 0..3 {
         let lines = session
-            .query_prepared("select (1 / $1)::text", &[pgwake::postgres::Arg::Int(1)], deadline)
+            .query_prepared("select (1 / $1)::text", &[pgwake::postgres::Arg::Int(1)])
             .await
             .unwrap();
         assert_eq!(lines[0].cell(0), Some("1"));

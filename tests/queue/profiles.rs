@@ -19,12 +19,13 @@ use pgwake::queue::{
 const ODD_TABLE: &str = r#"
 create schema "Ma.in ""S""";
 create type "Ma.in ""S"""."St ate" as enum ('To Do', 'It''s "on"', 'Done\ok', 'GivenUp');
+create type "Ma.in ""S"""."Ki nd" as enum ('it''s', 'x', 'mail');
 create table "Ma.in ""S"""."Job ""Q"".list" (
   "The.Id" {id},
   "St ""a"" te" "Ma.in ""S"""."St ate" not null default 'To Do',
   "run At" timestamptz not null default now(),
   "Created" timestamptz not null default now(),
-  "type" varchar(30),
+  "type" "Ma.in ""S"""."Ki nd",
   "select" json,
   "At.tempts" smallint not null default 0,
   "max" smallint not null default 3,

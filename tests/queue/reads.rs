@@ -7,7 +7,7 @@ use crate::support::queue::{
 };
 use pgwake::model::{JobQuery, JobState, Lease};
 use pgwake::postgres::Purpose;
-use pgwake::queue::{ClaimRequest, JobFilter, Mark, detect, mark_scratch};
+use pgwake::queue::{ClaimRequest, JobFilter, Mark, mark_scratch, open_all};
 
 #[tokio::test]
 async fn a_count_is_exact_up_to_its_cap_and_says_when_there_are_more() {
@@ -236,14 +236,14 @@ async fn every_figure_can_be_read_on_a_read_only_session() {
 async fn queues_that_are_there_are_found_and_others_passed_over() {
     let db = support::database().await;
     let session = support::queue::session(&db).await;
-    assert!(detect(&session).await.unwrap().is_empty());
+    assert!(open_all(&session, &[]).await.unwrap().is_empty());
     // somebody else's table of that name
     run(&db.connect().await, "create table public.jobs (id int)").await;
-    assert!(detect(&session).await.unwrap().is_empty());
+    assert!(open_all(&session, &[]).await.unwrap().is_empty());
     let db = migrated().await;
     run(&db.connect().await, PLAIN).await;
     let session = support::queue::session(&db).await;
-    let found = detect(&session).await.unwrap();
+    let found = open_all(&session, &[]).await.unwrap();
     assert_eq!(found.iter().map(|l| l.name()).collect::<Vec<_>>(), ["jobs", "outbox", "jobs-plain"]);
 }
 
@@ -292,5 +292,5 @@ async fn an_odd_value_fails_the_statement_that_met_it_and_not_the_program() {
     assert!(matches!(error, pgwake::postgres::Error::Value(_)), "{error:?}");
     assert!(error.to_string().starts_with("can't read column host: "), "{error}");
     assert!(!error.is_session_lost(), "the session is sound");
-    assert_eq!(session.rows("select 1", &[]).await.unwrap().len(), 1);
+    assert_eq!(session.query("select 1", &[]).await.unwrap().len(), 1);
 }

@@ -367,3 +367,16 @@ async fn two_workers_that_prune_do_each_other_no_harm() {
     assert_eq!((failed(&one), failed(&other)), (0, 0));
     assert_eq!(one.stop().await.pruned + other.stop().await.pruned, 4000);
 }
+
+#[tokio::test]
+async fn a_job_that_another_table_refers_to_doesnt_keep_those_after_it() {
+    let bench = Bench::new().await;
+    bench.run(&old_and_young(1500)).await;
+    bench.run("create table bills (job bigint references pgwake.jobs); insert into bills values (7), (8), (1200)").await;
+    let worker = Running::start(bench.setup(keeping(Some(HOUR))), Effects::default().handler());
+    bench.until(1503, "all others gone", "select count(*) from pgwake.jobs").await;
+    let refused = worker.until("a warning", |e| matches!(e, WorkerEvent::PruneFailed { .. })).await;
+    let WorkerEvent::PruneFailed { loss, .. } = &refused else { unreachable!() };
+    assert_eq!(loss.sqlstate.as_deref(), Some("23503"), "{loss}");
+    worker.stop().await;
+}

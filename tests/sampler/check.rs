@@ -2,6 +2,7 @@
 
 use crate::program::{Ran, run};
 use crate::support::database;
+use crate::support::library::database_of;
 use crate::support::queue::{migrated, run as sql};
 
 /// One line on standard output and nothing else; the state and the exit code say the same.
@@ -20,7 +21,15 @@ async fn a_queue_is_ok_then_late_then_unattended() {
     let db = migrated().await;
     let check =
         |more: &[&str]| run(&[&["check", "--profile", "jobs", db.conninfo()], more].concat(), &[], "");
-    says(&check(&[]), 0, "jobs: 0 ready | 'jobs ready'=0;;;0; 'jobs oldest_ready_job_age'=U;60;600;0;");
+    let calm = check(&[]);
+    says(&calm, 0, "jobs: 0 ready | 'jobs ready'=0;;;0; 'jobs oldest_ready_job_age'=U;60;600;0;");
+    assert!(calm.out.contains("'jobs queue_usage'=0%;10;30;0;100"), "{}", calm.out);
+    assert_eq!(
+        calm.out.matches("'jobs ").count(),
+        pgwake::diagnosis::figures::FIGURES.len(),
+        "{}",
+        calm.out
+    );
 
     let client = db.connect().await;
     sql(
@@ -85,4 +94,37 @@ async fn a_type_that_no_worker_claims_is_named() {
     .await;
     let ran = run(&["check", "--profile", "jobs", db.conninfo()], &[], "");
     says(&ran, 2, "one type of job waits, 1 report wait for up to 22h00m · no worker claims this type");
+}
+
+#[tokio::test]
+async fn the_limit_of_a_count_may_be_higher_than_pgwake_usually_counts() {
+    let db = migrated().await;
+    let insert = "insert into pgwake.jobs (job_type, status, finished_at)
+                  select 't', 'failed', now() from generate_series(1, 10060)";
+    sql(&db.connect().await, insert).await;
+    let check = |limit: &str| run(&["check", "--profile", "jobs", "-C", limit, db.conninfo()], &[], "");
+    // If counting is slow today, it stops earlier, and then it's unknown.
+    let ran = check("failed=10050");
+    assert!([2, 3].contains(&ran.code), "{ran:?}");
+    says(&check("failed=20"), 2, "jobs failed ");
+}
+
+#[tokio::test]
+async fn a_library_s_table_that_is_locked_from_the_start_is_a_problem_and_not_forgotten() {
+    let db = database_of("river").await;
+    let ran = run(&["migrate", db.conninfo()], &[], "");
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let client = db.connect().await;
+    sql(&client, "begin; lock table river_job in access exclusive mode").await;
+    says(&run(&["check", db.conninfo()], &[], ""), 2, "river: table locked, by pid ");
+}
+
+#[tokio::test]
+async fn a_role_that_may_only_read_says_nothing_about_the_server() {
+    let db = migrated().await;
+    let reader = "create role reader login; alter role reader set default_transaction_read_only = on;
+                  grant pg_monitor, pg_read_all_data to reader";
+    sql(&db.connect().await, reader).await;
+    let conninfo = db.conninfo().replace("user=postgres", "user=reader");
+    says(&run(&["check", "--profile", "jobs", &conninfo], &[], ""), 0, "jobs: 0 ready");
 }

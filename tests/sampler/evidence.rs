@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::support::queue::*;
 use crate::support::{DEADLINE, Db, backend_pid, copied, database_on, wait_until};
+use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
-use pgwake::config::{Sampling, Thresholds};
 use pgwake::demo::{Options, Server};
 use pgwake::diagnosis::Boards;
 use pgwake::export;
@@ -69,11 +69,8 @@ impl Look {
 
 fn setup(text: &str) -> Setup {
     Setup {
-        conninfo: conninfo(text),
-        profiles: Vec::new(),
-        sampling: Sampling::default(),
         thresholds: Thresholds { long_transaction_s: 0.05, ..Thresholds::default() },
-        read_only: None,
+        ..Setup::new(conninfo(text))
     }
 }
 
@@ -472,7 +469,10 @@ async fn cancel_and_terminate_hit_the_session_that_was_seen_and_tell_what_the_se
     let mut other = seen.clone();
     other.started = Some(chrono::DateTime::UNIX_EPOCH);
     let gone = end(&mut operator, Ending::Terminate, &other).await;
-    assert!(!gone.ok && gone.text.ends_with("nothing was done: that session is gone"), "{gone:?}");
+    assert!(
+        !gone.ok && gone.text.ends_with("nothing was done: the session or its transaction has ended"),
+        "{gone:?}"
+    );
     let cancelled = end(&mut operator, Ending::Cancel, &seen).await;
     assert!(cancelled.ok, "{cancelled:?}");
     let (victim, code) = tokio::time::timeout(DEADLINE, sleeping).await.expect("cancelled").unwrap();
@@ -547,4 +547,21 @@ async fn a_listener_that_stops_reading_is_named() {
     assert_eq!(deaf(&json).unwrap()["wait"], "Client/ClientWrite");
     let screen = look.screen("5");
     assert!(screen.contains("does not read") && screen.contains("deaf"), "{screen}");
+}
+
+#[tokio::test]
+async fn a_transaction_that_began_after_the_one_that_was_seen_is_left_alone() {
+    let db = migrated().await;
+    let victim = named(&db, "victim").await;
+    run(&victim, "begin").await;
+    let pid = i32::try_from(backend_pid(&victim).await).unwrap();
+    let started = "select backend_start from pg_stat_activity where pid = pg_backend_pid()";
+    let started = victim.query_one(started, &[]).await.unwrap().get(0);
+    let seen = Session { pid, started, transaction_age: Some(60.0), ..Session::default() };
+    let mut operator = operator(conninfo(db.conninfo()));
+    let kept = end(&mut operator, Ending::Terminate, &seen).await;
+    assert!(!kept.ok && kept.text.contains("its transaction has ended"), "{kept:?}");
+    run(&victim, "commit").await;
+    let ended = end(&mut operator, Ending::Terminate, &Session { transaction_age: None, ..seen }).await;
+    assert!(ended.ok, "{ended:?}");
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::support::proxy::far_away;
 use crate::support::queue::{conninfo, migrated, run};
 use crate::support::{self, server};
-use pgwake::config::{Sampling, Thresholds};
+use pgwake::config::Sampling;
 use pgwake::model::Trouble;
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
@@ -41,13 +41,7 @@ async fn where_every_figure_of_three_queues_times_out_each_says_so_and_the_sessi
         ),
     )
     .await;
-    let setup = Setup {
-        conninfo: conninfo(&format!("{} user={role}", db.conninfo())),
-        profiles,
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
-    };
+    let setup = Setup { profiles, ..Setup::new(conninfo(&format!("{} user={role}", db.conninfo()))) };
     let mut sampler = Sampler::connect(setup).await.unwrap();
     for pass in 1..=3 {
         let samples = sampler.sample().await.unwrap();
@@ -76,13 +70,7 @@ async fn an_index_that_somebody_adds_while_it_runs_brings_the_figure_that_lacked
          analyze river_job",
     )
     .await;
-    let setup = Setup {
-        conninfo: conninfo(db.conninfo()),
-        profiles: Vec::new(),
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
-    };
+    let setup = Setup::new(conninfo(db.conninfo()));
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let lacking = sampler.sample().await.unwrap().remove(0).counts.ready;
     assert_eq!(lacking.value(), None);
@@ -106,11 +94,8 @@ async fn an_index_that_somebody_adds_while_it_runs_brings_the_figure_that_lacked
 async fn a_locked_table_does_not_slow_down_the_other_queue_and_waiting_is_no_load() {
     let db = migrated().await;
     let setup = Setup {
-        conninfo: conninfo(db.conninfo()),
         profiles: ["jobs", "outbox"].map(|name| builtin(name).unwrap().unwrap()).to_vec(),
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
+        ..Setup::new(conninfo(db.conninfo()))
     };
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let mut slow = SlowSampler::new(setup);
@@ -137,13 +122,7 @@ async fn a_slow_network_is_no_load_and_the_figures_stay_fresh() {
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let way = far_away(socket, Duration::from_millis(300));
     let text = format!("host={} port=5432 user=postgres dbname={}", way.path().display(), db.name);
-    let setup = Setup {
-        conninfo: conninfo(&text),
-        profiles: Vec::new(),
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
-    };
+    let setup = Setup::new(conninfo(&text));
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     // A lock that somebody waits for needs a second round trip in each pass.
     let (locker, waiter) = (db.connect().await, db.connect().await);

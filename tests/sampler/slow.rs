@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::support::Db;
 use crate::support::queue::*;
-use pgwake::config::{Sampling, Thresholds};
+use pgwake::config::Sampling;
 use pgwake::model::*;
 use pgwake::sampler::{Feed, Setup, SlowSampler};
 use tokio::sync::{mpsc, watch};
@@ -13,11 +13,8 @@ use tokio::task::JoinHandle;
 
 fn setup(db: &Db) -> Setup {
     Setup {
-        conninfo: conninfo(db.conninfo()),
-        profiles: Vec::new(),
         sampling: Sampling { by_type: 20, ..Sampling::default() },
-        thresholds: Thresholds::default(),
-        read_only: None,
+        ..Setup::new(conninfo(db.conninfo()))
     }
 }
 

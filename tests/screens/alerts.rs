@@ -207,3 +207,54 @@ fn every_runbook_is_found_in_the_palette_and_can_be_read_to_its_end() {
         }
     }
 }
+
+#[test]
+fn after_a_switchover_the_old_primarys_alert_ends() {
+    let mut app = connected(setup());
+    let mut seen = |times: std::ops::Range<u64>, read_only: Reading<bool>| {
+        for t in times {
+            let mut s = quiet(t);
+            s.evidence.read_only = read_only.clone();
+            send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        }
+        phase(&app, "read-only")
+    };
+    assert!(seen(0..20, Reading::exact(true, quiet(0).taken_at)).is_firing());
+    assert!(seen(20..40, Reading::unknown(Trouble::TimedOut)).is_firing());
+    let standby = Trouble::NotHere(Trouble::ONLY_PRIMARY.to_owned());
+    assert_eq!(seen(40..60, Reading::unknown(standby)), Phase::Ok);
+}
+
+#[test]
+fn workers_whose_reports_cannot_be_read_are_not_called_dead() {
+    let mut app = connected(setup());
+    for t in 0..60 {
+        let mut s = quiet(t);
+        hold(&mut s, vec![lease(t, 1, "w-1", 5, 60)], &[]);
+        s.workers = match t {
+            0 => Reading::exact(vec![worker_row("w-1", t, 1)], s.taken_at),
+            _ => Reading::unknown(Trouble::TimedOut).or_last(&app.sample().unwrap().workers),
+        };
+        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+    }
+    press(&mut app, Key::Char('4'));
+    let shown = text(&app, 59.0, 140, 42);
+    assert!(shown.contains("timed out") && shown.contains("? "), "{shown}");
+    assert!(!shown.contains("dead") && !shown.contains('✖'), "{shown}");
+}
+
+#[test]
+fn the_list_of_alerts_shows_the_queue_that_has_one() {
+    let mut app = connected(setup());
+    for t in END - 30..=END {
+        send(&mut app, t as f64, late(t, 2.0));
+        let mut other = quiet(t);
+        other.queue = "outbox".into();
+        other.vitals.oldest_ready = Reading::exact(Some(75.0), other.taken_at);
+        send(&mut app, t as f64, Event::Sample(Box::new(other)));
+    }
+    assert_eq!(app.queue().unwrap().name, "jobs");
+    press(&mut app, Key::Char('!'));
+    assert_eq!(app.queue().unwrap().name, "outbox");
+    assert!(text(&app, END as f64, 80, 24).contains("firing"));
+}

@@ -68,6 +68,11 @@ fn old_numbers_are_stale_and_nothing_else_is_said_about_them() {
     assert_eq!(found.name, "numbers-stale");
     assert!(found.detail.starts_with("last sample 14s ago"), "{}", found.detail);
     assert!(!found.detail.contains("also"), "{}", found.detail);
+    let lagging = after(|_, s| {
+        abandoned_queue(s);
+        s.evidence.behind = Reading::exact(40.0, s.taken_at);
+    });
+    expect(&lagging, "numbers-stale", Level::Warn, "40.0s behind");
     let slow = after(|t, s| {
         busy_queue(t, s);
         s.cost.effective_ms = 10_000;
@@ -115,7 +120,7 @@ fn without_a_worker_it_says_so_at_the_first_sample() {
     send(&mut app, 1.0, Event::Sample(Box::new(first)));
     let found = app.diagnosis(now_at(1.0));
     assert_eq!((found.name, found.level), ("no-worker", Level::Critical));
-    assert_eq!(found.detail, "1,204 ready, the oldest for 30.0s · none has ever reported");
+    assert_eq!(found.detail, "1,204 ready, the oldest for 30.0s · none was started, or all have ended");
 }
 
 #[test]
@@ -127,7 +132,7 @@ fn noise_in_the_rate_is_no_sign_of_a_worker_and_real_work_is() {
             s.flow.done = Reading::exact(done, s.taken_at);
         })
     };
-    expect(&with(0.3), "no-worker", Level::Critical, "none has ever reported");
+    expect(&with(0.3), "no-worker", Level::Critical, "none was started, or all have ended");
     assert_ne!(diagnose(&with(50.0)).name, "no-worker");
 }
 
@@ -326,4 +331,114 @@ fn after_a_repair_it_is_recovering_until_the_alert_ends() {
     }
     names.dedup();
     assert_eq!(names, ["recovering", "healthy"]);
+}
+
+/// A library's queue, whose workers don't report, with more jobs than are counted.
+fn unreported(t: u64, s: &mut Sample) {
+    busy_queue(t, s);
+    s.workers = Reading::unknown(Trouble::NotHere("its workers don't report".into()));
+    s.counts.ready = Reading::at_least(10_000, s.taken_at);
+    s.flow.done = Reading::default();
+}
+
+#[test]
+fn waiting_jobs_of_unknown_age_are_not_called_healthy() {
+    let app = after(|t, s| {
+        unreported(t, s);
+        s.vitals.oldest_ready = Reading::unknown(Trouble::TimedOut);
+    });
+    expect(&app, "unknown", Level::Unknown, "for how long is unknown");
+}
+
+#[test]
+fn a_library_without_workers_is_found_even_if_there_are_too_many_jobs_to_count() {
+    let with = |idle: f64| {
+        after(|t, s| {
+            unreported(t, s);
+            s.vitals.oldest_ready = Reading::exact(Some(300.0), s.taken_at);
+            s.evidence.idle_waits = Reading::exact(idle, s.taken_at);
+        })
+    };
+    expect(&with(1.0), "no-worker", Level::Critical, "nothing runs");
+    assert_ne!(diagnose(&with(0.5)).name, "no-worker");
+}
+
+#[test]
+fn a_worker_for_one_type_is_not_blamed_for_the_jobs_of_another() {
+    let with = |types: &[&str]| {
+        after(|t, s| {
+            abandoned_queue(s);
+            s.vitals.oldest_ready = Reading::exact(Some(45.0), s.taken_at);
+            let types = types.iter().map(|t| (*t).to_owned()).collect();
+            s.workers = Reading::exact(vec![WorkerRow { types, ..worker_row("w-1", t, 1) }], s.taken_at);
+        })
+    };
+    expect(&with(&[]), "worker-stuck", Level::Warn, "w-1 sends heartbeats");
+    assert_ne!(diagnose(&with(&["mail"])).name, "worker-stuck");
+}
+
+#[test]
+fn expired_leases_of_paused_jobs_are_no_alarm() {
+    let with = |paused: &str| {
+        after(|t, s| {
+            let pause =
+                Pause { job_type: paused.into(), is_queue: false, since: s.taken_at, by: String::new() };
+            s.pauses = Reading::exact(vec![pause], s.taken_at);
+            hold(s, vec![lease(t, 3, "dead", 600, -120)], &[("dead", Some(600), None)]);
+        })
+    };
+    expect(&with("other"), "no-worker", Level::Critical, "1 lease expired");
+    assert_eq!(diagnose(&with("mail.send")).level, Level::Ok);
+}
+
+#[test]
+fn long_jobs_are_no_standstill() {
+    let with = |usual_ms: Option<f64>| {
+        let mut app = connected(setup());
+        let mut backlog = some_backlog(END);
+        let mut done = backlog.done.value().cloned().unwrap();
+        done.types.truncate(1);
+        let run = Percentiles { p95: usual_ms, ..Percentiles::default() };
+        done.types[0].times = Some(JobTimes { run, ..JobTimes::default() });
+        done.types[0].job_type = "invoice.render".to_owned();
+        backlog.done = Reading::exact(done, backlog.taken_at);
+        send(&mut app, 0.0, Event::Backlog(Box::new(backlog)));
+        let app = after_samples(app, |t, s| {
+            busy_queue(t, s);
+            s.flow.done = Reading::exact(0.0, s.taken_at);
+            hold(s, vec![lease(t, 1, "w-1", 60 - (END - t) as i64, 60)], &[]);
+        });
+        diagnose(&app).name
+    };
+    assert_eq!(with(None), "nothing-finishes");
+    assert_ne!(with(Some(60_000.0)), "nothing-finishes");
+}
+
+#[test]
+fn workers_with_the_sql_functions_look_for_later_jobs_by_themselves() {
+    let with = |version: &str| {
+        after(|t, s| {
+            busy_queue(t, s);
+            s.flow.done = Reading::exact(0.0, s.taken_at);
+            s.vitals.oldest_ready = Reading::exact(Some(3.5), s.taken_at);
+            s.workers = Reading::exact(
+                vec![WorkerRow { version: version.to_owned(), ..worker_row("w-1", t, 1) }],
+                s.taken_at,
+            );
+        })
+    };
+    assert_eq!(diagnose(&with("0.1.0")).name, "wake-ups-missing");
+    assert_ne!(diagnose(&with("SQL")).name, "wake-ups-missing");
+}
+
+#[test]
+fn a_queue_whose_jobs_all_fail_is_not_healthy() {
+    let with = |done: f64| {
+        after(move |_, s| {
+            s.flow.done = Reading::exact(done, s.taken_at);
+            s.flow.failed = Reading::exact(2.0, s.taken_at);
+        })
+    };
+    expect(&with(0.0), "failing", Level::Warn, "every job fails, 2.0/s");
+    expect(&with(1.0), "healthy", Level::Ok, "");
 }

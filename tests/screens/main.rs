@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod alerts;
+mod boards;
 mod diagnosis;
 mod evidence;
 #[path = "../support/fixtures.rs"]
@@ -11,5 +12,6 @@ mod mouse;
 mod operation;
 mod overview;
 mod pictures;
+mod series;
 mod sizes;
 mod update;

@@ -91,3 +91,16 @@ fn a_word_of_the_footer_is_its_key_and_the_rest_is_nothing() {
     press(&mut app, Key::Char('?'));
     assert_eq!(drawn(&app).1.click(at, 35), None, "under a dialog nothing is clicked");
 }
+
+#[test]
+fn after_many_keys_down_a_text_moves_with_the_first_key_up() {
+    let mut app = busy();
+    press(&mut app, Key::Char('?'));
+    for _ in 0..20 {
+        press(&mut app, Key::PageDown);
+    }
+    let (rows, zones) = drawn(&app);
+    app.limit_scrolling(zones.last_top);
+    press(&mut app, Key::Up);
+    assert_ne!(drawn(&app).0, rows);
+}

@@ -197,6 +197,10 @@ fn all_jobs_means_those_of_the_type_and_filter_or_of_the_workers_on_the_screen()
     };
     let only = of(&mut on_job("4800"), "A");
     assert_eq!((only.job_type.as_deref(), only.error), (Some("key of mail.send"), None));
+    // the server would search the errors for an id
+    let mut by_id = on_job("4800");
+    assert_eq!(keys(&mut by_id, "/4800\nA"), []);
+    assert!(by_id.notice(end()).unwrap_or_default().contains("clear the filter"));
     let only = of(&mut on_job("4800"), "/smtp\nA");
     assert_eq!((only.job_type.as_deref(), only.error.as_deref()), (Some("key of mail.send"), Some("smtp")));
     for (pressed, names) in [
@@ -293,4 +297,60 @@ fn a_server_that_accepts_no_writes_still_ends_sessions() {
     assert_eq!(keys(&mut app, "5C"), []);
     let shown = popup(&app).preview.clone().unwrap();
     assert_eq!(keys(&mut app, "\n"), run(shown));
+}
+
+#[test]
+fn a_job_that_was_opened_from_an_event_is_changed_in_its_own_queue() {
+    let mut app = busy();
+    let lost = WorkerEvent::Lost {
+        queue: "outbox".into(),
+        id: "4700".into(),
+        what: "renew".into(),
+        unanswered: false,
+    };
+    send(&mut app, END as f64, Event::Worker(lost));
+    let look = Intent::Job { queue: "outbox".into(), id: "4700".into(), payload: false };
+    assert_eq!(keys(&mut app, "7\n"), [look]);
+    send(
+        &mut app,
+        END as f64,
+        Event::Job(Box::new(JobDetail { queue: "outbox".into(), ..job_4700(END, false) })),
+    );
+    assert!(matches!(asked(&keys(&mut app, "r")), Operation::Jobs { queue, .. } if queue == "outbox"));
+}
+
+#[test]
+fn in_the_list_of_causes_a_release_is_still_a_release() {
+    let mut app = busy();
+    while app.list() != List::Causes {
+        press(&mut app, Key::Tab);
+    }
+    let asked = asked(&keys(&mut app, "R"));
+    let all = Which::All(JobMatch::default());
+    assert_eq!(asked, Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which: all });
+}
+
+#[test]
+fn retrying_all_jobs_of_a_cause_heeds_the_filter() {
+    let mut app = busy();
+    keys(&mut app, "f\n");
+    let cause = match &app.jobs_view().expect("jobs of a cause").query.cause {
+        Some(cause) => cause.clone(),
+        None => panic!("no cause"),
+    };
+    let jobs = JobList { query: app.jobs_view().unwrap().query.clone(), ..jobs_of_mail(END) };
+    send(&mut app, END as f64, Event::Jobs(Box::new(jobs)));
+    let Operation::Jobs { which: Which::All(only), .. } = asked(&keys(&mut app, "/smtp\nA")) else {
+        panic!("not all jobs")
+    };
+    assert_eq!((only.cause, only.error.as_deref(), only.careful), (Some(cause), Some("smtp"), true));
+}
+
+#[test]
+fn a_careful_retry_of_a_single_job_can_be_stopped() {
+    let mut app = busy();
+    let operation = asked(&keys(&mut app, "fa"));
+    act(&mut app, ActionEvent::Preview(Box::new(preview(operation, "one job", None, 1))));
+    press(&mut app, Key::Enter);
+    assert_eq!(press(&mut app, Key::Esc), [Intent::Stop]);
 }

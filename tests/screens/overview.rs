@@ -127,3 +127,19 @@ fn a_lease_bar_is_full_at_the_longest_lease_of_its_worker() {
     assert!(full >= 8, "a lease of 10 s is a whole one for this worker");
     assert_eq!(see(END + 5, 5), full / 2);
 }
+
+#[test]
+fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
+    let mut app = connected(setup());
+    let mut title = |second: u64, ready: Reading<u64>| {
+        let mut s = quiet(second);
+        s.counts.ready = ready;
+        send(&mut app, second as f64, Event::Sample(Box::new(s)));
+        let title = rows(&app, 120, second as f64).into_iter().find(|row| row.contains("Waiting jobs"));
+        title.expect("the title of the chart")
+    };
+    let last = Reading::at_least(10_000, quiet(1).taken_at);
+    assert!(title(1, last.clone()).contains("Waiting jobs · ≥10k "));
+    let old = title(15, Reading::unknown(Trouble::TimedOut).or_last(&last));
+    assert!(old.contains("≥10k · 14s old, timed out"), "{old}");
+}

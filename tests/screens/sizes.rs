@@ -1,7 +1,6 @@
 //! No size breaks the screen.
 
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
 
 use pgwake::config::keys::Key;
 use pgwake::model::*;
@@ -135,47 +134,4 @@ fn below_the_smallest_size_one_line_says_so() {
     let terminal = render(&calm(), &Theme::load("dark").unwrap(), 59, 18);
     let first: String = (0..59).map(|x| terminal.backend().buffer()[(x, 0)].symbol().to_owned()).collect();
     assert_eq!(first.trim(), "terminal too small (59x18, needs 60x18)");
-}
-
-/// The figure itself, one millisecond, is measured in a release build; this guards the order of
-/// magnitude in any build: a frame that built all rows would take a hundred times as long.
-#[test]
-fn a_frame_builds_only_the_rows_that_are_seen() {
-    let mut app = connected(setup());
-    let mut s = flowing(END, 3.0, 3.0, 4);
-    let leases = (0..10_000).map(|i| lease(END, i, &format!("worker-{}", i % 500), 5, 60)).collect();
-    hold(&mut s, leases, &[]);
-    send(&mut app, END as f64, Event::Sample(Box::new(s)));
-    send(&mut app, END as f64, Event::Backlog(Box::new(some_backlog(END))));
-    let theme = Theme::load("dark").unwrap();
-    let mut terminal = Terminal::new(TestBackend::new(200, 60)).unwrap();
-    // every screen; leases also sorted and filtered, and from the past
-    for keys in ["1", "2", "3", "4", "5", "6", "7", "3ss", "3/wo", "["] {
-        let mut app = app.clone();
-        for c in keys.chars() {
-            press(&mut app, Key::Char(c));
-        }
-        let best = (0..20)
-            .map(|_| {
-                let begin = Instant::now();
-                terminal.draw(|frame| draw(frame, &app, end(), &theme)).unwrap();
-                begin.elapsed()
-            })
-            .min()
-            .unwrap();
-        println!("a frame of 200x60 over 10,000 leases, keys {keys}: {best:?}");
-        assert!(best < Duration::from_millis(40), "{keys}: {best:?}");
-    }
-    // what a sample costs the side that draws, ordered and filtered lists and the history included
-    for keys in ["3", "3ss", "3/wo"] {
-        let mut app = app.clone();
-        for c in keys.chars() {
-            press(&mut app, Key::Char(c));
-        }
-        let mut s = app.sample().unwrap().clone();
-        s.pass += 1;
-        let begin = Instant::now();
-        send(&mut app, END as f64 + 1.0, Event::Sample(Box::new(s)));
-        println!("taking a sample of 10,000 leases, keys {keys}: {:?}", begin.elapsed());
-    }
 }

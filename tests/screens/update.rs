@@ -631,3 +631,22 @@ fn the_box_of_a_fault_says_when_it_was_noticed_and_when_it_was_fixed() {
     send(&mut app, now + 2.0, Event::Sample(Box::new(flowing(END + 5, 3.0, 3.0, 0))));
     assert_eq!(outcomes(&app), [Some((true, 3.0)), Some((true, 5.0))]);
 }
+
+#[test]
+fn the_answer_to_a_search_doesnt_replace_what_was_opened_meanwhile() {
+    let mut app = busy();
+    keys(&mut app, "2/4700");
+    let asked = press(&mut app, Key::Enter);
+    let [Intent::Jobs { query, .. }] = &asked[..] else { panic!("{asked:?}") };
+    let answer = || {
+        let mut list = JobList { query: query.clone(), ..jobs_of_mail(END) };
+        let jobs = list.jobs.value().unwrap().iter().filter(|job| job.id == "4700").cloned().collect();
+        list.jobs = Reading::exact(jobs, list.taken_at);
+        Msg::Event(Box::new(Event::Jobs(Box::new(list))))
+    };
+    let mut other = app.clone();
+    assert!(matches!(&update(&mut other, answer(), end())[..], [Intent::Job { .. }]));
+    keys(&mut app, "?");
+    assert_eq!(update(&mut app, answer(), end()), []);
+    assert!(matches!(app.dialog(), Some(Dialog::Help { .. })));
+}

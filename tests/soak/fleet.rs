@@ -98,7 +98,7 @@ impl Fleet {
             (CONNINFO, self.scene.conninfo.clone()),
             (evidence::FOLDER, file("")),
             (evidence::WORKER, name.to_owned()),
-            ("PGWAKE_LOG", "pgwake=debug".to_owned()),
+            ("PGWAKE_LOG", "debug".to_owned()),
             ("XDG_STATE_HOME", file(&format!("{name}.state"))),
         ];
         (args, env)

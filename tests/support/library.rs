@@ -1,7 +1,7 @@
 //! Databases as other queue libraries leave them: written by hand, and the same sixteen jobs in each.
 
 use pgwake::postgres::{Purpose, Session};
-use pgwake::queue::{Queue, detect};
+use pgwake::queue::{Queue, open_all};
 
 use super::queue::{run, session_for};
 use super::{Db, database};
@@ -36,7 +36,7 @@ pub async fn monitor(db: &Db) -> Session {
 
 /// The one queue that is found without any option.
 pub async fn the_one(session: &Session, name: &str) -> Queue {
-    let mut found = detect(session).await.unwrap_or_else(|e| panic!("{name}: {e}"));
+    let mut found = open_all(session, &[]).await.unwrap_or_else(|e| panic!("{name}: {e}"));
     let names: Vec<&str> = found.iter().map(Queue::name).collect();
     assert_eq!(names, [name]);
     found.remove(0)

@@ -179,10 +179,10 @@ impl Stage {
         number(&self.outside().await, sql).await
     }
 
-    /// One to watch with, one for the slow lane, one to listen with; the worker has two.
+    /// One to watch with, one for the slow lane, one to listen with, one for actions; the worker has two.
     async fn until_settled(&self) {
         wait_until("as many sessions as ever", DEADLINE, async || {
-            (self.sessions().await == 5).then_some(())
+            (self.sessions().await == 6).then_some(())
         })
         .await;
     }

@@ -3,7 +3,6 @@
 
 use std::io::Write;
 
-use pgwake::config::{Sampling, Thresholds};
 use pgwake::model::{Event, Intent, JobDetail, JobList, JobQuery};
 use pgwake::postgres::Session;
 use pgwake::queue::Queue;
@@ -164,13 +163,7 @@ pub fn status_of(ran: &Ran) -> Value {
 }
 
 pub fn slow(text: &str, profile: Profile) -> SlowSampler {
-    SlowSampler::new(Setup {
-        conninfo: conninfo(text),
-        profiles: vec![profile],
-        sampling: Sampling::default(),
-        thresholds: Thresholds::default(),
-        read_only: None,
-    })
+    SlowSampler::new(Setup { profiles: vec![profile], ..Setup::new(conninfo(text)) })
 }
 
 pub async fn jobs(slow: &mut SlowSampler, queue: &str) -> JobList {

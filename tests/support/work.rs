@@ -253,3 +253,18 @@ pub fn busy() -> Duration {
     let ticks: u64 = fields[11].parse::<u64>().unwrap() + fields[12].parse::<u64>().unwrap();
     Duration::from_millis(ticks * 10)
 }
+
+/// Ends at once up to job `quick`; later jobs wait for a permit.
+pub fn gated(effects: &Effects, quick: i64, gate: &Arc<tokio::sync::Semaphore>) -> impl Handler + use<> {
+    let (effects, gate) = (effects.clone(), gate.clone());
+    Do(move |job: Job| {
+        effects.add(job.id.clone());
+        let gate = gate.clone();
+        async move {
+            if job.id.parse::<i64>().unwrap() > quick {
+                gate.acquire().await.unwrap().forget();
+            }
+            Ok(())
+        }
+    })
+}

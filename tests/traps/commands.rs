@@ -32,7 +32,7 @@ pub const READING: &[Command] = &[
     command("metrics --once", &[0]),
     command("doctor", &[0, 1]),
     command("doctor --json", &[0, 1]),
-    command("profile check", &[0]),
+    command("profile check", &[0, 1]),
 ];
 
 /// Commands that need the queues of [`super::queues`]. Their order matters: each finds jobs to change.

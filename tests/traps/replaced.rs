@@ -127,7 +127,7 @@ async fn a_table_that_is_replaced_while_a_checked_statement_waits_for_it_is_not_
         let db = scene::bare_database().await;
         trusted_tables(&db).await;
         let own = program_session(&db).await;
-        let read = async || own.query("select from shop.q_orders where vt <= now()", &[], DEADLINE).await;
+        let read = async || own.query("select from shop.q_orders where vt <= now()", &[]).await;
         read().await.unwrap();
         let admin = session(&db, "postgres").await;
         sql(&admin, "begin; set search_path = shop, pg_catalog").await;
@@ -156,10 +156,10 @@ async fn a_table_that_was_renamed_and_then_replaced_is_not_read() {
     let db = scene::bare_database().await;
     trusted_tables(&db).await;
     let own = program_session(&db).await;
-    own.query("select from shop.q_orders", &[], DEADLINE).await.unwrap();
+    own.query("select from shop.q_orders", &[]).await.unwrap();
     let admin = session(&db, "postgres").await;
     sql(&admin, "set search_path = shop, pg_catalog; alter table q_orders rename to last_year").await;
-    let read = async || own.query("select from shop.last_year", &[], DEADLINE).await;
+    let read = async || own.query("select from shop.last_year", &[]).await;
     read().await.unwrap();
     let log = Log::now().await;
     let replace =
@@ -181,7 +181,7 @@ async fn a_view_on_more_tables_than_can_be_checked_is_not_read() {
                 do $$ begin execute 'create view everything as '
                     || (select string_agg(format('select n from t%s', n), ' union all ') from generate_series(1, 1000) n); end $$";
     sql(&session(&db, "postgres").await, many).await;
-    let answer = program_session(&db).await.query("select from shop.everything", &[], DEADLINE).await;
+    let answer = program_session(&db).await.query("select from shop.everything", &[]).await;
     assert!(answer.unwrap_err().to_string().contains("more than 1000 tables"));
 }
 

@@ -56,7 +56,7 @@ async fn a_result_that_the_table_refuses_doesnt_keep_others_from_being_recorded(
             "create function refuse() returns trigger language plpgsql as $$
              begin
                  if new.status in ('done', 'failed') or new.last_error is not null then
-                     raise exception 'not this one';
+                     raise exception 'not this one' using errcode = 'PT409';
                  end if;
                  return new;
              end $$;

@@ -112,6 +112,7 @@ async fn a_job_that_is_committed_late_is_claimed_within_a_second_at_any_latency(
 
 /// Commits late jobs behind an old snapshot with a million dead index entries, to a worker that's so far away.
 async fn behind_a_million_dead_entries(ms: u64, add: &str, ages: [&str; 6]) {
+    let _turn = crate::MILLION_ROWS.lock().await;
     let bench = Bench::new().await;
     let (producer, old) = (bench.db.connect().await, bench.db.connect().await);
     old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();

@@ -10,7 +10,7 @@ use pgwake::config;
 use pgwake::demo::{Halt, Options, Server};
 use pgwake::model::{BudgetState, ScanReason, WorkerEvent};
 use pgwake::queue::Job;
-use pgwake::worker::Setup;
+use pgwake::worker::{HandlerError, Setup};
 use tokio::sync::Notify;
 
 fn own_server(settings: &[(&str, &str)]) -> Server {
@@ -257,4 +257,36 @@ async fn draining_a_thousand_jobs_sends_no_notification() {
     // Ends are recorded in batches, not one by one.
     let records = log.matches("finished_at = now()").count();
     assert!(records <= 200, "{records} statements for 1000 jobs");
+}
+
+#[tokio::test]
+async fn an_error_that_is_too_long_for_its_column_is_cut_so_that_the_job_ends() {
+    let bench = Bench::new().await;
+    bench.run("alter table pgwake.jobs alter last_error type varchar(255)").await;
+    bench.run("insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)").await;
+    let fail = Do(|_| std::future::ready(Err(HandlerError::new("x".repeat(1900)))));
+    let _worker = bench.start(settings(), fail).await;
+    let failed = "select count(*) from pgwake.jobs where status = 'failed' and length(last_error) = 200";
+    bench.until(1, "the job has failed", failed).await;
+}
+
+#[tokio::test]
+async fn a_job_whose_result_is_always_refused_doesnt_stay_with_its_worker() {
+    let bench = Bench::new().await;
+    bench
+        .run(
+            "create function refuse() returns trigger language plpgsql as
+               $$ begin raise 'never'; end $$;
+             create trigger refuse before update on pgwake.jobs for each row
+               when (new.status = 'done') execute function refuse()",
+        )
+        .await;
+    bench.insert(1).await;
+    let short = config::WorkerSettings {
+        lease: Duration::from_secs(2),
+        fallback: Duration::from_secs(1),
+        ..settings()
+    };
+    let _worker = bench.start(short, Effects::default().handler()).await;
+    bench.until(1, "another attempt", "select count(*) from pgwake.jobs where attempts > 1").await;
 }

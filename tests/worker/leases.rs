@@ -11,12 +11,13 @@ use crate::support::queue::{
     run, shown, with_queue,
 };
 use crate::support::{DEADLINE, server, wait_until};
-use crate::work::{Bench, Do, Effects, Running, settings};
+use crate::work::{Bench, Do, Effects, Running, gated, settings};
 use pgwake::config;
 use pgwake::model::{Event, JobAction, JobMatch, JobQuery, JobState, WorkerEvent};
 use pgwake::postgres::{Conninfo, Options, Session};
 use pgwake::queue::{ClaimRequest, Job, NewJob, Queue};
 use pgwake::worker::{Exec, Setup};
+use tokio::sync::Semaphore;
 
 /// A zero byte is in every request: holding them back freezes the link.
 const EVERYTHING: &[u8] = b"\0";
@@ -326,4 +327,62 @@ async fn producers_may_set_the_idempotency_key_in_every_function() {
     ] {
         assert_eq!(refusal(&client, &format!("select pgwake.{call}")).await, "2202E", "{call}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_ended_in_an_outage_longer_than_its_lease_does_not_run_again() {
+    let bench = Bench::new().await;
+    bench.insert(1).await;
+    let proxy = Proxy::before(socket(), EVERYTHING, |_| ());
+    let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
+    let lease = Duration::from_secs(3);
+    let s = config::WorkerSettings { lease, ..settings() };
+    let worker = Running::start(through(&proxy, &bench, s), gated(&effects, 0, &gate));
+    wait_until("the job begins", DEADLINE, async || (effects.len() == 1).then_some(())).await;
+    proxy.hold(true);
+    gate.add_permits(10);
+    let over = "select count(*) from pgwake.jobs where locked_until < clock_timestamp()";
+    bench.until(1, "its lease is over", over).await;
+    proxy.hold(false);
+    bench.until_done(1).await;
+    assert_eq!(effects.len(), 1);
+    worker.stop().await;
+}
+
+#[tokio::test]
+async fn jobs_that_wait_behind_slow_ones_go_back_to_idle_workers() {
+    let bench = Bench::new().await;
+    bench.insert(60).await;
+    let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
+    let lease = Duration::from_secs(3);
+    let s = config::WorkerSettings { lease, batch: 10, concurrency: 2, ..settings() };
+    let slow = Running::start(bench.setup(s), gated(&effects, 40, &gate));
+    wait_until("two are slow", DEADLINE, async || (effects.len() == 42).then_some(())).await;
+    let quick = Setup { name: "quick".to_owned(), ..bench.setup(s) };
+    let quick = Running::start(quick, effects.handler());
+    bench.until_done(58).await;
+    gate.add_permits(2);
+    bench.until_done(60).await;
+    effects.assert_each_once(60);
+    quick.stop().await;
+    slow.stop().await;
+}
+
+#[tokio::test]
+async fn a_worker_that_waits_for_its_last_job_still_sends_heartbeats() {
+    let bench = Bench::new().await;
+    bench.insert(1).await;
+    let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
+    let s = config::WorkerSettings { grace: DEADLINE, ..settings() };
+    let worker = Running::start(bench.setup(s), gated(&effects, 0, &gate));
+    wait_until("the job begins", DEADLINE, async || (effects.len() == 1).then_some(())).await;
+    worker.stop.stop();
+    let seen = "select (extract(epoch from max(seen_at)) * 1000)::bigint from pgwake.workers";
+    let stopped = bench.number(seen).await;
+    wait_until("it's seen a second later", DEADLINE, async || {
+        (bench.number(seen).await > stopped + 1000).then_some(())
+    })
+    .await;
+    gate.add_permits(1);
+    assert_eq!(worker.stop().await.done, 1);
 }

@@ -1,9 +1,15 @@
 //! What others do to the rows of a worker: locks that are held for long, and rows that come in all the time.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use crate::work::{Bench, Do, Effects, settings};
+use tokio::time::timeout;
+
+use crate::support::{DEADLINE, wait_until};
+use crate::work::{Bench, Do, Effects, Running, profile, settings};
 use pgwake::config;
+use pgwake::model::WorkerEvent;
+use pgwake::queue::Job;
+use pgwake::worker::Setup;
 
 /// An operator looks at one row in a transaction and goes to lunch.
 #[tokio::test]
@@ -12,7 +18,7 @@ async fn a_row_that_somebody_holds_locked_costs_the_other_jobs_nothing() {
     let other = bench.db.connect().await;
     let effects = Effects::default();
     let told = effects.clone();
-    let handler = Do(move |job: pgwake::queue::Job| {
+    let handler = Do(move |job: Job| {
         told.add(job.id.clone());
         async move {
             // The first ends while its row is locked, the second is two leases long.
@@ -48,4 +54,66 @@ async fn jobs_that_come_in_while_it_looks_are_not_called_contended() {
     let contended = bench.number("select sum(claims_contended) from pgwake.workers").await;
     worker.stop().await;
     assert_eq!(contended, 0);
+}
+
+/// 20 jobs are done one after the other while somebody holds this lock in an open transaction. Returns how many claims fail.
+async fn goes_on_beside(lock: &str) -> usize {
+    let bench = Bench::new().await;
+    let often = config::WorkerSettings { heartbeat: Duration::from_millis(500), ..settings() };
+    let setup = Setup { profiles: vec![profile("jobs"), profile("outbox")], ..bench.setup(often) };
+    let worker = Running::start(setup, Effects::default().handler());
+    bench.until(2, "reports", "select count(*) from pgwake.workers").await;
+    let other = bench.db.connect().await;
+    other.batch_execute(&format!("begin; {lock}")).await.unwrap();
+    let all = async {
+        for n in 1..=20 {
+            bench.enqueue(1).await;
+            bench.until_done(n).await;
+        }
+    };
+    timeout(DEADLINE, all).await.unwrap();
+    let failed = worker.count(|event| matches!(event, WorkerEvent::ClaimFailed { .. }));
+    other.batch_execute("commit").await.unwrap();
+    worker.stop().await;
+    failed
+}
+
+#[tokio::test]
+async fn a_locked_table_of_workers_doesnt_hold_up_jobs() {
+    goes_on_beside("lock table pgwake.workers in share mode").await;
+}
+
+#[tokio::test]
+async fn a_locked_row_of_a_worker_doesnt_hold_up_jobs() {
+    goes_on_beside("select from pgwake.workers for update").await;
+}
+
+#[tokio::test]
+async fn a_locked_queue_doesnt_hold_up_others() {
+    let began = Instant::now();
+    let failed = goes_on_beside("lock table pgwake.outbox").await;
+    let seconds = began.elapsed().as_secs() as usize;
+    assert!(failed > 0 && failed <= seconds + 1, "{failed} claims waited for the lock in {seconds} s");
+}
+
+#[tokio::test]
+async fn a_worker_that_stops_gives_its_job_back_once_the_table_is_free() {
+    let bench = Bench::new().await;
+    bench.insert(1).await;
+    let impatient = config::WorkerSettings { grace: Duration::ZERO, ..settings() };
+    let worker = bench.start(impatient, Do(|_: Job| std::future::pending())).await;
+    bench.until(1, "it runs", "select count(*) from pgwake.jobs where status = 'running'").await;
+    let other = bench.db.connect().await;
+    other.batch_execute("begin; lock table pgwake.jobs").await.unwrap();
+    worker.stop.stop();
+    let tries = "select coalesce(max(extract(epoch from query_start) * 1000), 0) from pg_stat_activity
+                 where wait_event_type = 'Lock' and application_name like 'pgwake/work%' and datname = current_database()";
+    let first =
+        wait_until("it waits", DEADLINE, async || Some(bench.number(tries).await).filter(|at| *at > 0))
+            .await;
+    wait_until("it tries again", DEADLINE, async || (bench.number(tries).await > first).then_some(()))
+        .await;
+    other.batch_execute("commit").await.unwrap();
+    assert_eq!(worker.stop().await.given_back, 1);
+    assert_eq!(bench.text("select status from pgwake.jobs").await, "ready");
 }

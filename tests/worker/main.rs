@@ -9,6 +9,8 @@ mod support;
 #[path = "../support/work.rs"]
 mod work;
 
+use tokio::sync::Mutex;
+
 mod basics;
 mod commands;
 mod ends;
@@ -20,3 +22,6 @@ mod moments;
 mod slow_links;
 mod speed;
 mod types;
+
+/// Tests that write a million rows take turns. Together they would make each other late.
+static MILLION_ROWS: Mutex<()> = Mutex::const_new(());

@@ -47,7 +47,8 @@ impl Watcher {
 #[tokio::test]
 async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     let bench = Bench::new().await;
-    let debounce = Duration::from_millis(100);
+    // The server's clock is read again for each report, so the difference of two steps isn't exact.
+    let debounce = Duration::from_millis(150);
     let settings = config::WorkerSettings { debounce, ..settings() };
     let effects = Effects::default();
     let one = bench.start(settings, effects.handler()).await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::support::{DEADLINE, wait_until};
-use crate::work::{Bench, Do, Effects, Running, settings};
+use crate::work::{Bench, Do, Effects, Running, gated, settings};
 use pgwake::config;
 use pgwake::model::{BudgetState, WorkerEvent};
 use pgwake::queue::Job;
@@ -34,42 +34,25 @@ async fn thousands_of_jobs_are_done_each_once_with_and_without_history_on_one_se
     }
 }
 
-/// Ends at once up to job `quick`; later jobs wait for a permit.
-fn gated(effects: &Effects, quick: i64, gate: &Arc<Semaphore>) -> impl pgwake::worker::Handler + use<> {
-    let (effects, gate) = (effects.clone(), gate.clone());
-    Do(move |job: Job| {
-        effects.add(job.id.clone());
-        let gate = gate.clone();
-        async move {
-            if job.id.parse::<i64>().unwrap() > quick {
-                gate.acquire().await.unwrap().forget();
-            }
-            Ok(())
-        }
-    })
-}
-
 #[tokio::test]
 async fn on_stop_every_end_is_recorded_and_what_was_claimed_ahead_goes_back_uncounted() {
     let bench = Bench::new().await;
-    bench.insert(100).await;
+    bench.insert(75).await;
     let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
     let s =
         config::WorkerSettings { batch: 10, concurrency: 5, grace: Duration::from_secs(1), ..settings() };
     let worker = Running::start(bench.setup(s), gated(&effects, 60, &gate));
-    let ahead = "select count(*) from pgwake.jobs where status = 'running'";
-    wait_until("jobs are claimed ahead", DEADLINE, async || (bench.number(ahead).await > 5).then_some(()))
-        .await;
     wait_until("five are at work", DEADLINE, async || (effects.len() == 65).then_some(())).await;
     bench.until_done(60).await;
-    let held = bench.number(ahead).await;
+    let ahead = "select count(*) from pgwake.jobs where status = 'ready'";
+    bench.until(0, "the other ten are claimed ahead", ahead).await;
     // Two of the five end while it stops.
     gate.add_permits(2);
     let summary = worker.stop().await;
     assert_eq!((summary.done, summary.lost, summary.unrecorded), (62, 0, 0));
-    assert_eq!(summary.given_back as i64, held - 2, "{held} were held");
+    assert_eq!(summary.given_back, 13);
     assert_eq!(bench.number("select count(*) from pgwake.jobs where status = 'done'").await, 62);
-    assert_eq!(bench.number("select count(*) from pgwake.jobs where status = 'ready'").await, 38);
+    assert_eq!(bench.number("select count(*) from pgwake.jobs where status = 'ready'").await, 13);
     assert_eq!(effects.len(), 65, "none of those that waited was begun");
     let counted = "select count(*) from pgwake.jobs where status = 'ready' and attempts > 0";
     assert_eq!(bench.number(counted).await, 3, "only those that were begun");
@@ -205,6 +188,7 @@ async fn a_lease_that_expires_behind_an_old_snapshot_is_noticed_without_a_fallba
 
 #[tokio::test]
 async fn an_old_snapshot_and_wake_ups_dont_throttle_a_drain() {
+    let _turn = crate::MILLION_ROWS.lock().await;
     let bench = Bench::new().await;
     let old = bench.db.connect().await;
     old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();

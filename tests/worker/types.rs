@@ -35,6 +35,7 @@ async fn work_of_some_types_leaves_all_other_jobs_untouched() {
 
 #[tokio::test]
 async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
+    let _turn = crate::MILLION_ROWS.lock().await;
     for (profile, column) in [("jobs", "job_type"), ("outbox", "topic")] {
         let (db, session, queue) = with_queue(profile).await;
         let sql = db.connect().await;

@@ -8,7 +8,7 @@ use clap::{ArgAction, Args, Parser, Subcommand};
 
 use super::{
     check, completions, config, dashboard, demo, doctor, drill, enqueue, job, man, metrics, migrate,
-    profile, replay, runbook, screenshot, status, tour, work,
+    profile, replay, runbook, screen, screenshot, status, work,
 };
 
 pub use read::one_line;
@@ -92,7 +92,7 @@ pub enum Command {
     /// Start a throwaway PostgreSQL with producers and workers, and watch it. Press F to inject faults.
     Demo(demo::DemoArgs),
     /// Watch how a stuck queue is found and fixed, in half a minute. Needs no server.
-    Tour(tour::TourArgs),
+    Tour(screen::Appearance),
     /// Run a worker that claims jobs and handles them.
     #[command(after_help = work::ENVIRONMENT)]
     Work(Box<work::WorkArgs>),
@@ -116,7 +116,7 @@ pub enum Command {
     Doctor(doctor::DoctorArgs),
     /// Serve metrics for Prometheus over HTTP.
     Metrics(metrics::MetricsArgs),
-    /// Inject faults and check that no job gets lost. Uses a throwaway server unless you name one.
+    /// Inject faults and check that no job gets lost. Uses a throwaway server.
     Drill(drill::DrillArgs),
     /// Play a recording on the dashboard, with pause, speed and jumps.
     Replay(replay::ReplayArgs),

@@ -3,7 +3,8 @@
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{ArgMatches, CommandFactory, FromArgMatches};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Command, CommandFactory, FromArgMatches};
 
 use super::Cli;
 use crate::text::{holds_secret, without_secrets};
@@ -25,12 +26,33 @@ impl Cli {
             args.pop();
             args.push("--help".into());
         }
-        let matches = Self::command().try_get_matches_from(args).map_err(without_values)?;
+        let mut command = Self::command();
+        let matches = command.try_get_matches_from_mut(args).map_err(without_values)?;
         if has_misplaced_secret(&matches) {
             return Err(clap::Error::raw(ErrorKind::ValueValidation, MISPLACED));
         }
+        if let Some(error) = find_ignored(&command, &matches) {
+            return Err(error);
+        }
         Self::from_arg_matches(&matches)
     }
+}
+
+/// Finds a dashboard argument in front of a command. clap accepts it, but the command ignores it. It could then use the
+/// wrong database, or write in spite of `--read-only`.
+fn find_ignored(command: &Command, matches: &ArgMatches) -> Option<clap::Error> {
+    let (name, inner) = matches.subcommand()?;
+    let is_given = |arg: &&Arg| {
+        !arg.is_global_set()
+            && matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
+    };
+    let Some(arg) = command.get_arguments().find(is_given) else {
+        return find_ignored(command.find_subcommand(name)?, inner);
+    };
+    let text = format!(
+        "{arg} doesn't apply to {name} here: put options of {name} after it, and name the database with -d"
+    );
+    Some(clap::Error::raw(ErrorKind::ArgumentConflict, text))
 }
 
 fn has_misplaced_secret(matches: &ArgMatches) -> bool {

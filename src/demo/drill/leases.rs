@@ -49,9 +49,9 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
     fixture.enqueue(1).await?;
     let end = Arc::new(Notify::new());
     let slow = DrillHandler { hang: Some(Hang::Until(end.clone())), ..fixture.handler() };
-    // its lease is so long that it doesn't renew it before the job ends
-    let late = fixture
-        .start_worker(config::WorkerSettings { lease: Duration::from_secs(3600), ..settings() }, slow);
+    // It neither renews its lease before the job ends, nor has room to claim the job again.
+    let once = config::WorkerSettings { lease: Duration::from_secs(3600), concurrency: 1, ..settings() };
+    let late = fixture.start_worker(once, slow);
     fixture.poll_until(async || Ok(fixture.log.count_running()), |n| *n == 1).await?;
     let expired = queue::expire_leases(&fixture.session).await?;
     // a log of its own, since here the job is meant to run twice at the same time

@@ -21,20 +21,12 @@ pub use drills::{ALL, Drill};
 use fixture::Fixture;
 pub use worker::{DrillHandler, PgwakeWorker, RunningWorker, Worker, WorkerArgs};
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
-    #[default]
-    Held,
-    Broken,
-}
-
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Report {
     pub name: &'static str,
     pub breaks: &'static str,
     pub promise: &'static str,
-    pub outcome: Outcome,
+    /// Parts of the promise that were broken.
     pub broken: Vec<String>,
     /// Final states, effects and other measurements.
     pub evidence: Vec<String>,
@@ -47,13 +39,12 @@ pub struct Report {
 
 impl Report {
     pub fn held(&self) -> bool {
-        self.outcome == Outcome::Held
+        self.broken.is_empty()
     }
 
     /// Checks a part of the promise. `otherwise` describes the problem if it's broken.
     fn expect(&mut self, holds: bool, otherwise: impl FnOnce() -> String) {
         if !holds {
-            self.outcome = Outcome::Broken;
             self.broken.push(otherwise());
         }
     }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::fixture::{Fixture, all_done, settings};
 use super::worker::DrillHandler;
 use super::{DemoError, Report};
-use crate::config::{self, Sampling, Thresholds};
+use crate::config::{self, Thresholds};
 use crate::demo::Halt;
 use crate::model::{Sample, SessionMark};
 use crate::postgres::{Purpose, Session};
@@ -64,11 +64,9 @@ pub(super) async fn listener_holds_queue(fixture: &Fixture<'_>) -> Result<Report
     let thresholds = Thresholds { long_transaction_s: 1.0, ..Thresholds::default() };
     let limit = thresholds.queue_usage_warn / SCALE;
     let sampler = Sampler::connect(sampler::Setup {
-        conninfo: fixture.conninfo.clone(),
         profiles: vec![fixture.queue.profile().clone()],
-        sampling: Sampling::default(),
         thresholds,
-        read_only: None,
+        ..sampler::Setup::new(fixture.conninfo.clone())
     })
     .await?;
     let sampler = tokio::sync::Mutex::new(sampler);

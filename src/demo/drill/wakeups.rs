@@ -59,7 +59,7 @@ pub(super) async fn late_commit(fixture: &Fixture<'_>) -> Result<Report, DemoErr
     queue::begin_with_job(&producer, "{}", Duration::from_secs(3600)).await?;
     fixture.enqueue(1).await?;
     fixture.wait_for_tally(|t| t.done == 2).await?;
-    producer.batch("commit", queue::DEADLINE).await?;
+    producer.batch("commit", crate::postgres::DEADLINE).await?;
     let second = time_late_job(fixture, 3, &mut report, "committed after a later job was claimed").await?;
 
     let mut report = fixture.judge(report, worker, all_done(3), Some(3)).await?;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -90,13 +91,13 @@ impl HandlerLog {
     }
 
     pub(super) fn count_running(&self) -> usize {
-        let running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let running = self.running.lock();
         running.values().map(|job| Arc::strong_count(job) - 1).sum()
     }
 
     /// Counts a job as running until the returned value is dropped.
     fn start(&self, key: &str) -> Arc<()> {
-        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut running = self.running.lock();
         let job = running.entry(key.to_owned()).or_default().clone();
         // This log and this handler have one each.
         if Arc::strong_count(&job) > 2 {

@@ -10,7 +10,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &s.counts.expired;
     let Some(expired) = reading.current() else { return Judged::unread(reading) };
     let figure = counted(*expired, "lease");
-    let first = s.leases.current().and_then(|leases| leases.iter().filter_map(|l| l.expires).min());
+    let first = facts.expired_leases().filter_map(|l| l.expires).min();
     let overdue = first.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
     // Ready jobs and expired leases are claimed in one order, so behind older jobs a lease only waits for its turn.
     if *expired == 0 || overdue <= facts.fallback_s || facts.oldest() > overdue {

@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let last = s.workers.current().into_iter().flatten().max_by_key(|w| w.seen_at);
     let last = last.map_or_else(
-        || "none has ever reported".to_owned(),
+        || "none was started, or all have ended".to_owned(),
         |w| format!("{} was last seen {}", w.name, ago((s.taken_at - w.seen_at).as_seconds_f64())),
     );
     let what = match c.ready.current() {

@@ -1,12 +1,20 @@
 //! Workers hold jobs and finish none, while others wait.
 
 use super::{Facts, Judged, Lasts, finding};
+use crate::model::{Lease, TypeCount};
 use crate::text::{age, counted};
 
 finding!("nothing-finishes", "running, but nothing finishes", Warn, Lasts::Fact);
 
-/// Seconds without a new or a finished job.
+/// Seconds without a new or a finished job, if jobs don't usually take long.
 const STANDSTILL: f64 = 15.0;
+
+/// Twice the time that running jobs usually take, in seconds. 0 if it's unknown.
+fn twice_as_usual(facts: Facts<'_>, leases: &[Lease]) -> f64 {
+    let runs = |t: &&TypeCount| leases.iter().any(|lease| lease.job_type == t.job_type);
+    let types = facts.backlog.and_then(|b| b.done.current()).map_or(&[][..], |done| &done.types);
+    types.iter().filter(runs).filter_map(|t| t.times?.run.p95).fold(0.0, f64::max) / 500.0
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
@@ -18,8 +26,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::not_applicable("the table doesn't say when jobs started");
     }
     let still = newest.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
+    let stands_still = still >= STANDSTILL.max(twice_as_usual(facts, leases));
     let is_waiting = s.counts.ready.current().is_some_and(|ready| *ready > 0);
     let figure = counted(running, "job");
-    Judged::bad_if(running > 0 && is_waiting && *done <= 0.0 && still >= STANDSTILL, figure.clone())
+    Judged::bad_if(running > 0 && is_waiting && *done <= 0.0 && stands_still, figure.clone())
         .because(format!("{figure} running, none finished for {} · {}", age(still), facts.waiting()))
 }

@@ -6,13 +6,12 @@ use crate::text::{age, ago};
 finding!("numbers-stale", "numbers are stale", Warn, Lasts::Value);
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let limit = facts.longest_pause_s();
-    if let Some(behind) = facts.sample.evidence.behind.current().filter(|behind| **behind > limit) {
+    if let Some(behind) = facts.lag_s() {
         let behind = age(behind.floor());
         return Judged::bad(format!("{behind} behind"))
             .because(format!("the replay of this standby is {behind} behind its primary"));
     }
     let seconds = facts.age_s;
-    Judged::bad_if(seconds > limit, format!("{} old", age(seconds)))
+    Judged::bad_if(seconds > facts.longest_pause_s(), format!("{} old", age(seconds)))
         .because(format!("last sample {} · the state now is unknown", ago(seconds)))
 }

@@ -15,5 +15,5 @@ fn judge(facts: Facts<'_>) -> Judged {
         _ => "when it's full, producers can't commit".to_owned(),
     };
     let figure = judged.figure.clone();
-    judged.because(format!("{figure} in use · {end}{}", facts.queue_holder()))
+    judged.because(format!("{figure} in use{} · {end}", facts.queue_holder()))
 }

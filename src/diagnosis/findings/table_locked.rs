@@ -25,7 +25,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 fn describe(facts: Facts<'_>, lock: &TableLock, locker: &str) -> String {
     let lasted = lock.seconds.map_or_else(String::new, |s| format!(" for {}", age(s)));
     if lock.granted {
-        let still_read = if lock.is_against_readers() { "" } else { ", claims wait" };
+        let still_read = if lock.mode == "AccessExclusiveLock" { "" } else { ", claims wait" };
         return format!("by {locker}{lasted} · {}{still_read}", lock.mode);
     }
     let sessions = facts.sample.sessions.value().map_or(&[][..], Vec::as_slice);

@@ -18,8 +18,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         return judge_library(facts);
     }
     let vitals = &facts.sample.vitals;
+    let workers = facts.workers().unwrap_or_default();
     let is_silent = facts.heard.is_some_and(|heard| heard.is_silent && heard.longest_wait_s >= NOT_ANNOUNCED);
-    let are_idle = facts.is_idle() && facts.oldest() >= NOT_WOKEN;
+    // No wake-up says when a job is due later. pgwake's workers know it, those with the SQL functions look every 30 s.
+    let are_idle =
+        facts.is_idle() && facts.oldest() >= NOT_WOKEN && workers.iter().any(|worker| !worker.uses_sql());
     if may_claim(facts) && (is_silent || are_idle) {
         let reason = if is_silent { "jobs arrive without a wake-up" } else { "workers are idle" };
         return Judged::bad(reason).because(format!(

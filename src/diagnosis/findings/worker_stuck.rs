@@ -19,8 +19,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.oldest() <= longest || facts.is_blocked() {
         return Judged::good("none");
     }
-    // If nothing runs, a healthy worker would have claimed the oldest job at its last look.
-    let is_idle = |w: &WorkerRow| w.idle_s.is_some_and(|idle| idle > longest) || facts.is_idle();
+    // If nothing runs, a healthy worker for all types would have claimed the oldest job at its last look.
+    let is_idle = |w: &WorkerRow| {
+        w.idle_s.is_some_and(|idle| idle > longest) || w.types.is_empty() && facts.is_idle()
+    };
     let Some(stuck) = workers.iter().find(|w| is_idle(w) && may_claim(w)) else { return Judged::good("none") };
     let name = &stuck.name;
     Judged::bad(name.clone())

@@ -20,17 +20,7 @@ pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 #[derive(Debug, Default)]
 struct QueueData {
     sample: Option<(Sample, Duration)>,
-    backlog: Option<(Backlog, Duration)>,
     totals: WorkerTotals,
-}
-
-impl QueueData {
-    /// The newest backlog, unless two more should have arrived since.
-    fn backlog(&self, mono: Duration) -> Option<&Backlog> {
-        let (backlog, arrived) = self.backlog.as_ref()?;
-        let longest = backlog.interval_ms as f64 / 1e3 * 2.5;
-        (mono.saturating_sub(*arrived).as_secs_f64() <= longest).then_some(backlog)
-    }
 }
 
 /// Sums of the workers' counters that never shrink, even when a worker ends and its row disappears.
@@ -73,9 +63,8 @@ impl WorkerTotals {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Exporter {
-    limits: Thresholds,
     boards: Boards,
     server: Option<Server>,
     queues: BTreeMap<String, QueueData>,
@@ -88,16 +77,7 @@ pub struct Exporter {
 impl Exporter {
     /// `fallback_s` is the fallback interval of the workers, in seconds.
     pub fn new(limits: Thresholds, fallback_s: f64) -> Self {
-        Self {
-            limits,
-            boards: Boards::new(limits, fallback_s),
-            server: None,
-            queues: BTreeMap::new(),
-            samples: 0,
-            losses: 0,
-            listening: None,
-            wakes: BTreeMap::new(),
-        }
+        Self { boards: Boards::new(limits, fallback_s), ..Self::default() }
     }
 
     pub fn add(&mut self, event: Event, mono: Duration) {
@@ -123,9 +103,7 @@ impl Exporter {
                 self.samples += 1;
             }
             Event::Backlog(backlog) => {
-                self.boards.set_backlog((*backlog).clone());
-                let queue = self.queues.entry(backlog.queue.clone()).or_default();
-                queue.backlog = Some((*backlog, mono));
+                self.boards.set_backlog(*backlog);
             }
             Event::Listen(listen) => {
                 self.listening = match listen {
@@ -150,12 +128,19 @@ impl Exporter {
     }
 
     /// The queues whose newest sample isn't stale.
-    fn fresh(&self, mono: Duration) -> impl Iterator<Item = (&String, &QueueData, &Sample)> {
+    fn fresh(&self, mono: Duration) -> impl Iterator<Item = (&String, &Sample)> {
         self.queues.iter().filter_map(move |(name, queue)| {
             let (sample, arrived) = queue.sample.as_ref()?;
-            let longest = sample.cost.longest_pause_s(self.limits.stale_s);
-            (mono.saturating_sub(*arrived).as_secs_f64() <= longest).then_some((name, queue, sample))
+            let longest = self.boards.facts(sample).longest_pause_s();
+            (mono.saturating_sub(*arrived).as_secs_f64() <= longest).then_some((name, sample))
         })
+    }
+
+    /// The newest backlog, unless two more should have arrived since.
+    fn backlog<'a>(&'a self, sample: &'a Sample) -> Option<&'a Backlog> {
+        let longest = |b: &Backlog| b.interval_ms as f64 / 1e3 * 2.5;
+        let age = |b: &Backlog| (sample.taken_at - b.taken_at).as_seconds_f64();
+        self.boards.facts(sample).backlog.filter(|b| age(b) <= longest(b))
     }
 
     pub fn text(&self, mono: Duration) -> String {

@@ -4,13 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::families::{FAMILIES, family};
+use super::families::{FAMILIES, Value, family};
 use super::{Exporter, QueueData};
 use crate::diagnosis::{Phase, is_server_wide};
-use crate::model::{
-    Backlog, BudgetState, COMMIT, PinKind, Quality, Reading, Sample, ScanReason, SessionMark, VERSION,
-    bounds,
-};
+use crate::model::{Backlog, COMMIT, Quality, Reading, Sample, ScanReason, VERSION};
 
 /// The lines of each family, in the text format of Prometheus.
 #[derive(Default)]
@@ -41,6 +38,18 @@ impl Page {
         if let Some(n) = reading.current() {
             self.put(name, labels, *n as f64);
             self.put_flag(capped, labels, reading.quality() == Quality::AtLeast);
+        }
+    }
+
+    /// Adds the metrics that have this number of labels, and can be read from a sample or a backlog alone.
+    fn put_known(&mut self, labels: &[&str], s: &Sample, backlog: Option<&Backlog>) {
+        for family in FAMILIES.iter().filter(|f| f.labels.len() == labels.len()) {
+            let value = match family.value {
+                Value::Sample(read) => read(s),
+                Value::Backlog(read) => backlog.and_then(read),
+                Value::Other => None,
+            };
+            self.put(family.name, labels, value);
         }
     }
 
@@ -78,11 +87,11 @@ pub(super) fn render(x: &Exporter, mono: Duration) -> String {
     if let Some(server) = x.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
         // All samples of a pass hold the same figures of the server.
-        if let Some((_, queue, sample)) = x.fresh(mono).next() {
-            add_server(&mut page, queue.backlog(mono), sample);
+        if let Some((_, sample)) = x.fresh(mono).next() {
+            page.put_known(&[], sample, x.backlog(sample));
         }
-        for (at, (name, queue, sample)) in x.fresh(mono).enumerate() {
-            add_queue(&mut page, name, queue.backlog(mono), sample);
+        for (at, (name, sample)) in x.fresh(mono).enumerate() {
+            add_queue(&mut page, name, x.backlog(sample), sample);
             add_alerts(&mut page, x, sample, at == 0);
         }
     }
@@ -117,50 +126,8 @@ fn add_worker_totals(page: &mut Page, name: &str, queue: &QueueData) {
     page.put("pgwake_worker_reconnects_total", &[name], queue.totals.reconnects as f64);
 }
 
-fn add_server(page: &mut Page, backlog: Option<&Backlog>, s: &Sample) {
-    page.put("pgwake_pass_duration_seconds", &[], s.cost.pass_ms / 1e3);
-    page.put("pgwake_pass_interval_seconds", &[], s.cost.effective_ms as f64 / 1e3);
-    if let Some((used, max)) = s.connections.current() {
-        page.put("pgwake_connections", &[], *used as f64);
-        page.put("pgwake_connections_max", &[], *max as f64);
-    }
-    page.put("pgwake_hidden_sessions", &[], s.evidence.hidden.current().map(|h| h.sessions as f64));
-    let usage = s.vitals.queue_usage.current().copied();
-    page.put("pgwake_notification_queue_usage_ratio", &[], usage);
-    page.put("pgwake_notification_queue_full_in_seconds", &[], usage.and_then(|u| s.evidence.full_in(u)));
-    if let Some(lock) = s.notify_lock.current() {
-        page.put("pgwake_notify_lock_waiters", &[], lock.waiters as f64);
-        let longest = if lock.waiters == 0 { Some(0.0) } else { lock.longest };
-        page.put("pgwake_notify_lock_longest_wait_seconds", &[], longest);
-    }
-    if let Some(sessions) = s.sessions.current() {
-        let marked = |mark| sessions.iter().filter(|s| s.marks.contains(&mark)).count();
-        let cut = sessions.len() >= bounds::SESSIONS;
-        let blocked = marked(SessionMark::Blocked);
-        page.put("pgwake_blocked_sessions", &[], blocked as f64);
-        page.put_flag("pgwake_blocked_sessions_capped", &[], cut || blocked >= bounds::WAITS);
-        // The server hides the transaction times of some sessions, but not their waits for locks.
-        let hidden = s.evidence.hidden.current().is_none_or(|h| h.sessions > 0);
-        page.put("pgwake_long_transactions", &[], marked(SessionMark::LongTransaction) as f64);
-        page.put_flag("pgwake_long_transactions_capped", &[], cut || hidden);
-    }
-    let longest = s.evidence.longest_transaction.current().map(|longest| longest.unwrap_or(0.0));
-    page.put("pgwake_longest_transaction_seconds", &[], longest);
-    page.put("pgwake_standby_behind_seconds", &[], s.evidence.behind.current().copied());
-    if let Some(pins) = backlog.and_then(|b| b.pins.current()) {
-        let oldest = pins.iter().filter_map(|p| p.xids).max();
-        page.put("pgwake_oldest_snapshot_transactions", &[], oldest.unwrap_or(0) as f64);
-        let of = |kind| pins.iter().filter(move |p| p.kind == kind);
-        let cut = |kind| of(kind).count() >= bounds::PINS;
-        page.put("pgwake_prepared_transactions", &[], of(PinKind::Prepared).count() as f64);
-        page.put_flag("pgwake_prepared_transactions_capped", &[], cut(PinKind::Prepared));
-        let unread = of(PinKind::Slot).filter(|p| p.pid.is_none()).count();
-        page.put("pgwake_unread_slots", &[], unread as f64);
-        page.put_flag("pgwake_unread_slots_capped", &[], cut(PinKind::Slot));
-    }
-}
-
 fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample) {
+    page.put_known(&[name], s, backlog);
     for (state, reading) in [
         ("ready", &s.counts.ready),
         ("scheduled", &s.counts.scheduled),
@@ -170,42 +137,6 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
         page.put_count("pgwake_jobs", "pgwake_jobs_capped", &[name, state], reading);
     }
     page.put_count("pgwake_expired_leases", "pgwake_expired_leases_capped", &[name], &s.counts.expired);
-    let v = &s.vitals;
-    page.put(
-        "pgwake_oldest_ready_job_age_seconds",
-        &[name],
-        v.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0)),
-    );
-    let flat = |r: &Reading<Option<f64>>| r.current().copied().flatten();
-    page.put("pgwake_next_scheduled_seconds", &[name], flat(&s.next_scheduled));
-    page.put("pgwake_arrived_jobs_per_second", &[name], s.flow.arrived.current().copied());
-    page.put("pgwake_done_jobs_per_second", &[name], s.flow.done.current().copied());
-    if let Some(rows) = s.workers.current() {
-        let alive = || rows.iter().filter(|w| w.is_alive(s.taken_at));
-        page.put("pgwake_workers_alive", &[name], alive().count() as f64);
-        let waiting = alive().filter(|w| w.budget == BudgetState::Waiting).count();
-        page.put("pgwake_workers_waiting_for_budget", &[name], waiting as f64);
-    }
-    page.put("pgwake_holders", &[name], s.holders.current().map(|h| h.len() as f64));
-    page.put("pgwake_claim_error_ratio", &[name], flat(&v.claim_errors));
-    page.put("pgwake_claim_success_rate", &[name], flat(&v.claim_success));
-    page.put("pgwake_claim_p99_seconds", &[name], flat(&v.claim_p99_ms).map(|ms| ms / 1e3));
-    page.put("pgwake_reconnect_recovery_seconds", &[name], flat(&v.recovery_p95));
-    page.put("pgwake_fallback_ratio", &[name], flat(&v.fallback_share));
-    page.put("pgwake_table_locks", &[name], s.evidence.table_locks.current().map(|l| l.len() as f64));
-    let locked = s.evidence.locked_rows.current().map(|l| l.locked() as f64);
-    page.put("pgwake_due_rows_locked", &[name], locked);
-    let Some(b) = backlog else { return };
-    if let Some(table) = b.table.current() {
-        page.put("pgwake_table_bytes", &[name], table.table_bytes as f64);
-        page.put("pgwake_index_bytes", &[name], table.index_bytes as f64);
-        page.put("pgwake_live_rows", &[name], table.live.map(|n| n as f64));
-        page.put("pgwake_dead_rows", &[name], table.dead.map(|n| n as f64));
-    }
-    if let Some(rows) = b.inconsistent.current() {
-        page.put("pgwake_inconsistent_rows", &[name], (rows.without_due + rows.for_ever) as f64);
-        page.put_flag("pgwake_inconsistent_rows_capped", &[name], rows.more);
-    }
 }
 
 /// Alerts of the server are the same for every queue, so they appear once and without a queue.

@@ -5,12 +5,14 @@
 mod socket;
 mod start;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::ready;
 use futures_util::{StreamExt, TryStreamExt};
+use parking_lot::Mutex;
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 use tokio_postgres::config::{SslMode, SslNegotiation};
@@ -81,14 +83,26 @@ impl Failure {
     }
 }
 
+/// For each list of hosts and kind of server, the host that accepted the last connection. It comes first, because after a failover
+/// each attempt at a dead one may take the whole `connect_timeout`. If any kind will do, the order of the list counts.
+static LAST: Mutex<BTreeMap<Vec<String>, String>> = Mutex::new(BTreeMap::new());
+
 /// Connects to the first host that accepts the connection, and returns its `host:port`, too. The error has the answer of each
 /// host.
 pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
     let mut failures = Vec::new();
-    for endpoint in &conninfo.hosts {
+    let mut names: Vec<String> = conninfo.hosts.iter().map(Endpoint::host_and_port).collect();
+    names.push(format!("{:?}", conninfo.target));
+    let last = LAST.lock().get(&names).filter(|_| conninfo.target != TargetSessionAttrs::Any).cloned();
+    let mut hosts: Vec<&Endpoint> = conninfo.hosts.iter().collect();
+    hosts.sort_by_key(|endpoint| Some(endpoint.host_and_port()) != last);
+    for endpoint in hosts {
         let config = driver_config(conninfo, endpoint, application_name);
-        match try_endpoint(conninfo, endpoint, &config, conninfo.target, &mut failures).await {
-            Some(opened) => return Ok(opened),
+        match try_endpoint(conninfo, endpoint, &config, &mut failures).await {
+            Some(opened) => {
+                LAST.lock().insert(names, endpoint.host_and_port());
+                return Ok(opened);
+            }
             None if failures.last().is_some_and(|(_, failed): &(_, Failure)| failed.is_final()) => break,
             None => {}
         }
@@ -118,7 +132,6 @@ async fn try_endpoint(
     conninfo: &Conninfo,
     endpoint: &Endpoint,
     config: &Config,
-    wanted: TargetSessionAttrs,
     failures: &mut Vec<(String, Failure)>,
 ) -> Option<(Started, String)> {
     let limit = conninfo.connect_timeout;
@@ -140,12 +153,12 @@ async fn try_endpoint(
             }
             _ => shown.clone(),
         };
-        let direct = with_direct_option(config, conninfo);
+        let direct = with_direct_option(config);
         let attempt = async {
-            match connect_address(conninfo, endpoint, target, &direct, wanted).await {
+            match connect_address(conninfo, endpoint, target, &direct).await {
                 // a pooler refuses the option; without it, the session knows that there is a pooler
                 Err(e) if session_settings::is_option_refused(e.sqlstate.as_deref(), &e.message) => {
-                    connect_address(conninfo, endpoint, target, config, wanted).await
+                    connect_address(conninfo, endpoint, target, config).await
                 }
                 done => done,
             }
@@ -189,7 +202,6 @@ async fn connect_address(
     endpoint: &Endpoint,
     address: Option<SocketAddr>,
     config: &Config,
-    wanted: TargetSessionAttrs,
 ) -> Result<Started, Failure> {
     let mut before: Option<Failure> = None;
     for encryption in allowed_encryption(endpoint, conninfo.tls.mode) {
@@ -205,7 +217,7 @@ async fn connect_address(
             (Host::Tcp(_), None) => return Err(Failure::new(FailureKind::Lost, "no address")),
         };
         match started {
-            Ok(started) => return ensure_wanted(started, wanted).await,
+            Ok(started) => return ensure_wanted(started, conninfo.target).await,
             Err(failed) if before.is_none() && failed.allows_other_encryption(*encryption) => {
                 before = Some(failed)
             }
@@ -294,13 +306,10 @@ fn connect_error(conninfo: &Conninfo, mut failures: Vec<(String, Failure)>) -> E
 }
 
 /// Adds the start-up option that shows whether there is a pooler.
-fn with_direct_option(config: &Config, conninfo: &Conninfo) -> Config {
-    let mut direct = config.clone();
-    match &conninfo.options {
-        Some(options) => direct.options(format!("{options} {}", session_settings::DIRECT_OPTION)),
-        None => direct.options(session_settings::DIRECT_OPTION),
-    };
-    direct
+fn with_direct_option(config: &Config) -> Config {
+    let options = [config.get_options(), Some(session_settings::DIRECT_OPTION)];
+    let options: Vec<&str> = options.into_iter().flatten().collect();
+    config.clone().options(options.join(" ")).clone()
 }
 
 fn driver_config(conninfo: &Conninfo, endpoint: &Endpoint, application_name: &str) -> Config {

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use rustix::net::sockopt;
+use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 
 /// Silence before the first probe, time between probes, and their number. The operating system would take two hours to
@@ -12,18 +12,19 @@ const KEEPALIVE: (Duration, Duration, u32) = (Duration::from_secs(30), Duration:
 
 /// Time that sent data may stay unacknowledged.
 #[cfg(target_os = "linux")]
-const USER_TIMEOUT_MS: u32 = 45_000;
+const USER_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(super) async fn connect_tcp(address: std::net::SocketAddr) -> io::Result<TcpStream> {
-    let socket = TcpStream::connect(address).await?;
-    socket.set_nodelay(true)?;
-    sockopt::set_socket_keepalive(&socket, true)?;
-    sockopt::set_tcp_keepidle(&socket, KEEPALIVE.0)?;
-    sockopt::set_tcp_keepintvl(&socket, KEEPALIVE.1)?;
-    sockopt::set_tcp_keepcnt(&socket, KEEPALIVE.2)?;
+    let stream = TcpStream::connect(address).await?;
+    stream.set_nodelay(true)?;
+    let socket = SockRef::from(&stream);
+    let (idle, interval, probes) = KEEPALIVE;
+    socket.set_tcp_keepalive(
+        &TcpKeepalive::new().with_time(idle).with_interval(interval).with_retries(probes),
+    )?;
     #[cfg(target_os = "linux")]
-    sockopt::set_tcp_user_timeout(&socket, USER_TIMEOUT_MS)?;
-    Ok(socket)
+    socket.set_tcp_user_timeout(Some(USER_TIMEOUT))?;
+    Ok(stream)
 }
 
 #[cfg(test)]
@@ -33,12 +34,13 @@ mod tests {
     #[tokio::test]
     async fn a_dead_connection_is_found_within_a_minute() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let socket = connect_tcp(listener.local_addr().unwrap()).await.unwrap();
-        assert!(sockopt::socket_keepalive(&socket).unwrap());
+        let stream = connect_tcp(listener.local_addr().unwrap()).await.unwrap();
+        let socket = SockRef::from(&stream);
+        assert!(socket.keepalive().unwrap());
         let (idle, interval) =
-            (sockopt::tcp_keepidle(&socket).unwrap(), sockopt::tcp_keepintvl(&socket).unwrap());
+            (socket.tcp_keepalive_time().unwrap(), socket.tcp_keepalive_interval().unwrap());
         let minute = Duration::from_secs(60);
-        assert!(idle + interval * sockopt::tcp_keepcnt(&socket).unwrap() <= minute);
-        assert!((1..=60_000).contains(&sockopt::tcp_user_timeout(&socket).unwrap()));
+        assert!(idle + interval * socket.tcp_keepalive_retries().unwrap() <= minute);
+        assert!(socket.tcp_user_timeout().unwrap().is_some_and(|limit| limit <= minute));
     }
 }

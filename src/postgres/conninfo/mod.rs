@@ -142,12 +142,13 @@ impl Conninfo {
             })?,
         };
         let mut found = Vec::new();
+        let hosts = hosts::read_endpoints(s)?;
         let mut conninfo = Self {
-            hosts: hosts::read_endpoints(s)?,
+            connect_timeout: connect_timeout(s, hosts.len())?,
+            hosts,
             dbname: s.get("dbname").unwrap_or(&user).to_owned(),
             user,
             tls: Tls::read(s, env, &mut found)?,
-            connect_timeout: connect_timeout(s)?,
             application_name: ["application_name", "fallback_application_name"]
                 .into_iter()
                 .find_map(|name| s.get(name))
@@ -288,11 +289,11 @@ impl Conninfo {
     }
 }
 
-/// As in libpq, zero or less means no limit (here: a day), and one second becomes two. The default is 10 s; libpq would
-/// wait as long as the operating system does.
-fn connect_timeout(s: &Settings) -> Result<Duration, ConninfoError> {
+/// As in libpq, zero or less means no limit (here: a day), and one second becomes two. The default is 10 s, or 5 s if there are
+/// other hosts to try; libpq would wait as long as the operating system does.
+fn connect_timeout(s: &Settings, hosts: usize) -> Result<Duration, ConninfoError> {
     Ok(match s.number("connect_timeout")? {
-        None => Duration::from_secs(10),
+        None => Duration::from_secs(if hosts > 1 { 5 } else { 10 }),
         Some(n) => match u64::try_from(n) {
             Ok(0) | Err(_) => Duration::from_secs(86_400),
             Ok(n) => Duration::from_secs(n.clamp(2, 86_400)),

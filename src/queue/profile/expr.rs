@@ -35,7 +35,7 @@ impl Profile {
     }
 
     /// Whether an expired job keeps its place among the waiting ones. It does in an outbox, so that the message that has waited
-    /// longest is sent first. In other queues, a job whose lease ended is as old as that.
+    /// longest is sent first. In other queues, its age counts from the end of the lease.
     pub fn keeps_place(&self) -> bool {
         self.attempts_count == AttemptsCount::Failures && self.has_lease()
     }

@@ -3,7 +3,7 @@
 //! A job is found by its place in the table and its version. Each update of a row gives it another version, so a job that
 //! has changed since it was shown is never touched.
 
-use super::{ID, LibraryBuilder, NAME, Types, USUAL_PATH};
+use super::{ID, LibraryBuilder, NAME, Types};
 use crate::model::{JobAction, JobState};
 use crate::queue::missing_indexes::MissingFigures;
 use crate::queue::profile::{ActionSql, RowSource};
@@ -12,13 +12,8 @@ use crate::text::quote_literal;
 /// Longest part of an error that tells causes apart, in characters.
 const LINE: u32 = 200;
 
-/// The transaction that wrote a row. Partitions have places of their own, so the partition is part of it.
-const VERSION: &str = "t.tableoid::text || ' ' || t.xmin::text";
-
-/// Whether a row is one of the shown jobs; $1 places, $2 versions.
-fn is_shown_job(version: &str) -> String {
-    format!("t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])")
-}
+/// Identifies one version of a row: partition, place there, and the transaction that wrote it.
+const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text";
 
 /// The columns of a job for [`crate::model::ShownJob`].
 fn shown_job(id: &str, version: &str) -> String {
@@ -39,12 +34,15 @@ fn choose(jobs: &str) -> String {
     )
 }
 
-/// The first line of an error, with `*` for ids, numbers and quoted values. Codes of HTTP and SMTP stay.
+/// The first line of an error, with `*` for ids, numbers and quoted values. Codes of HTTP and SMTP stay. Spaces and control
+/// characters become single spaces, so that it's the same after it was cleaned for the screen.
 fn cause(error: &str) -> String {
     let quoted = quote_literal(r#"(?<!\w)('[^']*'|"[^"]*"|`[^`]*`)(?!\w)"#);
     let numbers =
         quote_literal(r"\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\W{1,2})[45]\d\d\M)[\w-]*\d[\w.:-]*");
-    let line = format!("split_part(left(coalesce({error}, ''), {LINE}), E'\\n', 1)");
+    let line = format!(
+        "btrim(regexp_replace(split_part(left(coalesce({error}, ''), {LINE}), E'\\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g'))"
+    );
     format!("regexp_replace(regexp_replace({line}, {quoted}, '*', 'g'), {numbers}, '*', 'g')")
 }
 
@@ -150,6 +148,8 @@ impl LibraryBuilder<'_> {
     /// $5 how, $6 operator, $7 reason, $8 queue. Returns the number of changed jobs, of those that were as shown and not
     /// locked, and of wake-ups.
     ///
+    /// The places only speed up the search: jobs in different partitions can have the same one. The versions identify them.
+    ///
     /// In COALESCE, the condition for the state fits no partial index. With old statistics, the planner would prefer such an
     /// index to the places and read every job of the state.
     pub(super) fn change(&self, action: JobAction) -> String {
@@ -166,19 +166,20 @@ impl LibraryBuilder<'_> {
             "with target as materialized (\n  \
                select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, ({holder})::text as pgwake_holder,\n         \
                  {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue\n  \
-               from {from}\n  where {is_shown_job}\n    and coalesce({is}, false){also}\n  for update of t skip locked\n\
+               from {from}\n  where t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])\n    and coalesce({is}, false){also}\n  for update of t skip locked\n\
              ), {apply}{note}, {woke}\n\
-             select (select count(*) from freed), (select count(*) from target), (select count(*) from woke) where {USUAL_PATH}",
+             select (select count(*) from freed), (select count(*) from target), (select count(*) from woke) where {path}",
+            path = self.library_path(),
             id = self.id(),
             token = self.token(),
             holder = self.l.lease.holder,
             until = self.l.to_timestamptz(&self.l.lease.until),
             due = self.finite(Some(&self.l.job.run_at)),
-            attempts = self.attempts(),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
             kind = self.kind(),
             queue = self.queue(),
             from = self.from(&source),
-            is_shown_job = is_shown_job(&self.version()),
+            version = self.version(),
             is = self.is(&source),
             apply = self.apply(sql),
             note = self.note(action),
@@ -190,7 +191,16 @@ impl LibraryBuilder<'_> {
     pub(super) fn shown(&self) -> String {
         let id = self.types.shown(&self.id(), ID);
         let shown = shown_job(&id, &self.version());
-        format!("select {shown} from {} t where {} limit 1", self.p.relation(), self.by_id("$1"))
+        let relation = self.p.relation();
+        let select =
+            |from: &str| format!("(select {shown} from {from} where {} limit 1)", self.by_id("$1"));
+        // Some libraries keep the jobs of a state in a table of their own.
+        let sources = JobState::ALL.iter().flat_map(|state| self.l.sources(*state));
+        let others =
+            sources.filter_map(|source| source.from.as_ref()).filter(|from| !from.contains(&relation));
+        let all: Vec<String> =
+            others.map(|from| select(from)).chain([select(&format!("{relation} t"))]).collect();
+        format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
     }
 
     /// $1 limit, $2 type or its key, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether leases that haven't expired match.
@@ -205,8 +215,9 @@ impl LibraryBuilder<'_> {
             _ => (&self.l.job.run_at, String::new()),
         };
         let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
+        let only = self.kind_alone();
         also += &format!(
-            "\n       and ($2::text is null or $2::text in ({kind}, md5({kind})))\n       \
+            "\n       and ($2::text is null or $2::text in ({kind}, md5({kind}), {only}))\n       \
              and ($3::text[] is null or ({holder})::text = any ($3::text[]))\n       \
              and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))"
         );

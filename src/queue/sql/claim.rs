@@ -36,7 +36,7 @@ pub(super) struct Params {
     pub limit: &'static str,
     /// Skip jobs that were due before this time, in seconds since 1970.
     pub mark: &'static str,
-    /// Ids to skip, or the id for [`Only::One`]. If it's empty, no job is skipped.
+    /// Ids to skip, or the id for [`Only::One`]. An empty text adds no condition.
     pub ids: &'static str,
     pub types: &'static str,
     /// 1 skips jobs whose payload is too large to come with the claim.
@@ -101,7 +101,7 @@ impl Builder<'_> {
                update {rel} t set {give_up}\n  from due d\n  where {at} and d.exhausted\n  \
                returning 1\n\
              )",
-            picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for update skip locked"),
+            picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for no key update skip locked"),
             at = self.is_at("d"),
             rel = p.relation(),
             set = set.join(", "),
@@ -119,7 +119,7 @@ impl Builder<'_> {
             "taken as (\n  update {rel} t set {set}\n  where t.ctid = any (array(select d.at from (\n  {picked}\n  ) d))\n    and coalesce({status}::text, '') = {ready}\n  {returning}\n)",
             rel = p.relation(),
             set = self.set_claimed().join(", "),
-            picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for update skip locked"),
+            picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for no key update skip locked"),
             // Somebody may add a child table at any time. Its rows can have the same places.
             status = p.status(),
             ready = quote_literal(&p.states.ready),
@@ -310,8 +310,8 @@ impl Builder<'_> {
             return ready;
         }
         // These indexes have ready jobs only, because an entry for each running job would slow down every claim. Expired
-        // leases are few, and come from the index of the leases. Those that expired after the last chosen job became due aren't read:
-        // an old snapshot may keep millions of dead entries there.
+        // leases are few, and come from the index of the leases. Those that ended later than the last chosen job was due can't be among
+        // the first. They aren't read, because an old snapshot may keep millions of dead entries there.
         let leased = p.columns.locked_until.as_ref().map_or_else(String::new, |end| {
             let leased = if p.keeps_place() && *until == DUE_NOW {
                 self.expired_in_place(columns, &p.t(end), at, lock, &all_wanted)

@@ -14,15 +14,18 @@ impl Builder<'_> {
         let c = &p.columns;
         let mut columns = vec![quote_ident(&c.status)];
         let mut values = vec![self.state(&p.states.ready)];
-        for (column, value) in [(&c.job_type, "n.job_type"), (&c.key, "n.key")] {
+        let types = &self.types;
+        for (column, value, of) in
+            [(&c.job_type, "n.job_type", &types.job_type), (&c.key, "n.key", &types.key)]
+        {
             if let Some(column) = column {
                 columns.push(quote_ident(column));
-                values.push(value.to_owned());
+                values.push(format!("{value}::{of}"));
             }
         }
         if let Some(column) = &c.idempotency_key {
             columns.push(quote_ident(column));
-            let of = &self.types.idempotency_key;
+            let of = &types.idempotency_key;
             let random = if of == "uuid" { "gen_random_uuid()::text" } else { RANDOM_KEY };
             values.push(format!("coalesce(n.idempotency_key, {random})::{of}"));
         }

@@ -29,11 +29,13 @@ impl Builder<'_> {
             "with held as materialized (\n  \
                select {place}, {id} as id, f.*\n  \
                from unnest({input} join {rel} t on {is_leased}{extra}\n  \
-               for update of t skip locked\n\
+               {lock} of t skip locked\n\
              ), did as (\n  \
                {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up\n\
              )\n\
              select * from did where {usual_path}",
+            // A handler may have inserted a row that refers to its job. Only a delete has to wait for that.
+            lock = if change.starts_with("delete") { "for update" } else { "for no key update" },
             usual_path = self.usual_path_for_triggers(),
             place = self.place(),
             at = self.is_at("f"),
@@ -77,14 +79,9 @@ impl Builder<'_> {
         format!("select f.place::text\nfrom unnest({PAIRS} join {relation} t on {is_leased}{alive}")
     }
 
-    /// Ends the jobs by [`Builder::delete`] or with [`Builder::set_done`].
+    /// Ends the jobs: deletes them, for queues without a history, or changes them with [`Builder::set_done`].
     pub(super) fn finish(&self, change: &str) -> String {
         self.fenced(change, "", PAIRS, "false")
-    }
-
-    /// Deletes finished jobs, for queues without a history.
-    pub(super) fn delete(&self) -> String {
-        format!("delete from {} t using", self.p.relation())
     }
 
     pub(super) fn set_done(&self) -> Vec<String> {
@@ -221,7 +218,7 @@ impl Builder<'_> {
                select {place}, {id} as id\n  from {rel} t\n  \
                where {running} and {until} <= now() + make_interval(secs => $6)\n    \
                  and {until} >= now() + make_interval(secs => $6 - $5 - {CLOCK_STEP}) and {taken}\n  \
-               for update of t\n\
+               for no key update of t\n\
              ), did as (\n  {update} held f\n  where {at}\n  returning 1\n)\n\
              select count(*)::text from did where {usual_path}",
             usual_path = self.usual_path_for_triggers(),

@@ -5,12 +5,13 @@
 //! [`MissingFigures`]: they read as null, and the queue says which index to add.
 
 use super::change::{group_by_cause, group_by_type, matches_query};
-use super::{ID, NAME, Statements, Types};
+use super::{ID, NAME, Statements, Types, USUAL_PATH};
 use crate::model::{JobAction, JobState};
 use crate::postgres::raw_text;
 use crate::queue::backlog::{ERROR, PAYLOAD};
 use crate::queue::missing_indexes::{MissingFigures, Part};
 use crate::queue::profile::{Library, Profile, RowSource};
+use crate::text::{quote_ident, quote_literal};
 
 /// Number of running jobs that are read to find the leases that end first, if no index has that order.
 const UNORDERED_LEASES: i64 = 2_000;
@@ -142,16 +143,8 @@ impl LibraryBuilder<'_> {
         format!("coalesce(({})::text, '')", self.l.lease.token)
     }
 
-    fn whole(expression: Option<&String>) -> String {
+    pub(super) fn whole(expression: Option<&String>) -> String {
         expression.map_or_else(|| "null::int8".to_owned(), |e| format!("({e})::int8"))
-    }
-
-    pub(super) fn attempts(&self) -> String {
-        Self::whole(self.l.job.attempts.as_ref())
-    }
-
-    pub(super) fn max_attempts(&self) -> String {
-        Self::whole(self.l.job.max_attempts.as_ref())
     }
 
     /// The job type, as `queue/type` if the queue has a name of its own.
@@ -163,6 +156,20 @@ impl LibraryBuilder<'_> {
             (_, Some(kind)) | (Some(kind), None) => format!("coalesce(({kind})::text, '')"),
             (None, None) => "''::text".to_owned(),
         }
+    }
+
+    /// The type without the queue.
+    pub(super) fn kind_alone(&self) -> String {
+        format!("({})::text", self.l.job.kind.as_deref().unwrap_or("''"))
+    }
+
+    /// Like [`USUAL_PATH`], but functions and triggers of a library may name its tables without their schema.
+    pub(super) fn library_path(&self) -> String {
+        if self.p.library.is_none() {
+            return USUAL_PATH.to_owned();
+        }
+        let schema = quote_literal(&format!("pg_catalog, {}, ", quote_ident(&self.p.schema)));
+        USUAL_PATH.replace("current_setting", &format!("{schema} || current_setting"))
     }
 
     pub(super) fn queue(&self) -> String {
@@ -278,8 +285,8 @@ impl LibraryBuilder<'_> {
             holder = self.text(Some(&self.l.lease.holder), NAME),
             kind = self.types.shown(&self.kind(), NAME),
             until = self.finite(Some(&self.l.lease.until)),
-            attempts = self.attempts(),
-            max = self.max_attempts(),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            max = Self::whole(self.l.job.max_attempts.as_ref()),
             queue = self.queue_of_kind(),
             started = self.finite(self.l.job.started_at.as_ref()),
             expiries = Self::whole(self.l.job.expiries.as_ref()),
@@ -375,8 +382,8 @@ impl LibraryBuilder<'_> {
             "{id} as id, {kind} as kind, {due} as due, {attempts} as attempts, {max} as most, {holder} as holder, {error} as error, \
              {expiries} as expiries",
             id = self.types.shown(&self.id(), ID),
-            attempts = self.attempts(),
-            max = self.max_attempts(),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            max = Self::whole(self.l.job.max_attempts.as_ref()),
             holder = self.text(Some(&self.l.lease.holder), NAME),
             error = self.text(j.error.as_ref(), error),
             expiries = Self::whole(j.expiries.as_ref()),
@@ -439,12 +446,12 @@ impl LibraryBuilder<'_> {
 
     /// $1 type, with or without its queue: the id of its first job, waiting ones before others.
     fn first_of_type(&self, missing: &MissingFigures) -> String {
-        let only = self.l.job.kind.as_ref().map_or("''", String::as_str);
+        let only = self.kind_alone();
         let first = |state| {
             self.select_each(state, "\nunion all\n", |source| {
                 let (id, rows, kind) = (self.id(), self.rows(source), self.kind());
                 let order = self.order_by(source, state, missing);
-                format!("(select {id} from {rows} and $1 in ({kind}, ({only})::text){order} limit 1)")
+                format!("(select {id} from {rows} and $1 in ({kind}, {only}){order} limit 1)")
             })
         };
         let states = [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];

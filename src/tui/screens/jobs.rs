@@ -12,8 +12,7 @@ use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::Row;
 use crate::tui::state::{JobsView, Screen};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::lease::whole_seconds;
-use crate::tui::widgets::reading::{empty_list, format_cap, format_reading};
+use crate::tui::widgets::reading::{empty_list, format_cap, format_reading, title_note, whole_seconds};
 use crate::tui::{Role, Ui};
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
@@ -175,6 +174,7 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         let text = format!(" · newest {} failed jobs only", format_cap(found.seen));
         title.push(ui.piece(text, Role::Accent));
     }
+    title.extend(causes.filter(|c| c.value().is_some() && !c.is_current()).and_then(|c| title_note(ui, c)));
     let border = if is_current { Role::Focus } else { Role::Border };
     let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
     let empty = match ui.app.sample().and_then(|s| s.counts.failed.current()) {
@@ -254,10 +254,11 @@ pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> 
 }
 
 fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
-    // this list is always read live, even while the screen is frozen
-    let now = ui.app.live_server_now(ui.now);
-    let left = job.due.map(|due| (due - now).as_seconds_f64());
     let running = job.state == Some(JobState::Running);
+    // Workers renew leases, so compare them with the time when this list was read.
+    let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
+    let now = read_at.filter(|_| running).unwrap_or_else(|| ui.app.live_server_now(ui.now));
+    let left = job.due.map(|due| (due - now).as_seconds_f64());
     let due = match (job.state, left) {
         (Some(JobState::Failed | JobState::Done), _) => "—".to_owned(),
         (_, None) => "never".to_owned(),

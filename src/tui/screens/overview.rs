@@ -5,6 +5,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::{events, jobs, workers};
 use crate::tui::Ui;
+use crate::tui::state::lists::List;
 use crate::tui::widgets::{flow, vitals};
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
@@ -16,13 +17,21 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let [left, right] = Layout::horizontal([Constraint::Fill(1), Constraint::Fill(1)]).areas(charts);
     flow::draw_waiting(ui, buf, left);
     flow::draw_rates(ui, buf, right);
+    // A list without room for itself appears when the cursor is in it.
+    let cursor = ui.app.list();
     if area.width < 80 {
-        return jobs::draw_types(ui, buf, lists);
+        let draw = match cursor {
+            List::Workers => workers::draw,
+            List::Causes => jobs::draw_causes,
+            _ => jobs::draw_types,
+        };
+        return draw(ui, buf, lists);
     }
     let right = if area.width < 100 { 34 } else { (area.width * 2 / 5).max(51) };
     let [left, right] = Layout::horizontal([Constraint::Min(0), Constraint::Length(right)]).areas(lists);
     let halves = if lists.height < 14 { [1, 0] } else { [1, 1] };
-    let [types, causes] = Layout::vertical(halves.map(Constraint::Fill)).areas(left);
+    let lefts = if lists.height < 14 && cursor == List::Causes { [0, 1] } else { halves };
+    let [types, causes] = Layout::vertical(lefts.map(Constraint::Fill)).areas(left);
     let [crew, log] = Layout::vertical(halves.map(Constraint::Fill)).areas(right);
     jobs::draw_types(ui, buf, types);
     jobs::draw_causes(ui, buf, causes);

@@ -136,6 +136,8 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
         ("✖ NOTIFY lock", Role::Critical)
     } else if line.behind > 0 {
         return (format!("✖ blocks {}", count(line.behind as u64)), Role::Critical);
+    } else if has(SessionMark::Blocking) {
+        ("✖ blocks others", Role::Critical)
     } else if has(SessionMark::NotifyWaiter) {
         ("▲ waits to commit", Role::Warn)
     } else if has(SessionMark::Blocked) {
@@ -148,8 +150,6 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
         ("▲ long transaction", Role::Warn)
     } else if has(SessionMark::NotifyHolder) {
         ("● NOTIFY lock", Role::Dim)
-    } else if has(SessionMark::Blocking) {
-        ("✖ blocks others", Role::Critical)
     } else {
         ("● probably listens", Role::Dim)
     };

@@ -42,7 +42,7 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let Some(s) = ui.app.sample() else { return pieces };
     let now = ui.app.server_now(ui.now);
     // Old reports don't say who is alive now.
-    if let Some(rows) = s.workers.value().filter(|_| !ui.app.is_stale(ui.now)) {
+    if let Some(rows) = s.workers.current().filter(|_| !ui.app.is_stale(ui.now)) {
         let (alive, gone): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.is_alive(now));
         pieces.push(ui.piece(format!(" · {} alive", alive.len()), Role::Dim));
         let holds = |name: &str| ui.app.holder_named(name).is_some_and(|holder| holder.held > 0);

@@ -89,19 +89,25 @@ impl Dialog {
             |l: Lesson| Choice { title: l.title(), expect: l.name(), intent: Intent::Lesson(Some(l)) };
         Self::Menu { title: "Show me", list: Lesson::ALL.map(choice).to_vec(), at: 0 }
     }
-}
 
-impl Dialog {
+    /// First visible row of a text that scrolls.
+    pub(super) fn top(&mut self) -> Option<&mut usize> {
+        match self {
+            Self::Help { top } | Self::Runbook { top, .. } => Some(top),
+            Self::Job(view) => Some(&mut view.top),
+            _ => None,
+        }
+    }
+
     pub fn key(&mut self, key: Key, keys: &Keymap) -> Outcome {
         let is = |action| keys.binding(action).is_some_and(|b| b.keys.contains(&key));
         let position = match self {
-            Self::Help { top } | Self::Runbook { top, .. } => Some((top, usize::MAX)),
-            Self::Job(view) => Some((&mut view.top, usize::MAX)),
             Self::Alerts { at } => Some((at, FINDINGS.len() - 1)),
             Self::Menu { list, at, .. } if !matches!(key, Key::Char(c) if MENU_KEYS.contains(c)) => {
                 Some((at, list.len().saturating_sub(1)))
             }
-            _ => None,
+            // no limit here: `limit_scrolling` applies it after drawing
+            _ => self.top().map(|top| (top, usize::MAX)),
         };
         if let (Some((at, last)), Some(by)) = (position, distance(key, keys)) {
             *at = at.saturating_add_signed(by).min(last);
@@ -190,8 +196,12 @@ fn runbook_key(alert: usize, key: Key, keys: &Keymap) -> Outcome {
     let action = keys.lookup(key, |scope| scope != Scope::Replay);
     let is_named = |action: &Action| FINDINGS[alert].actions().any(|named| named == *action);
     match action.filter(is_named) {
-        // these need a selected row, so show the list first
-        Some(Action::Job(JobAction::Release)) => Outcome::Run(Item::Action(Action::Show(Screen::Leases))),
+        // These need a selected row, so show a list first. For a release, it's the last one that the runbook names before it.
+        Some(release @ Action::Job(JobAction::Release)) => {
+            let before = FINDINGS[alert].actions().take_while(|action| *action != release);
+            let list = before.filter(|action| matches!(action, Action::Show(_))).last();
+            Outcome::Run(Item::Action(list.unwrap_or(Action::Show(Screen::Leases))))
+        }
         Some(Action::CancelQuery | Action::Terminate) => {
             Outcome::Run(Item::Action(Action::Show(Screen::Sessions)))
         }

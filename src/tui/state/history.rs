@@ -13,6 +13,7 @@ use chrono::{DateTime, Utc};
 use lz4_flex::block::{compress_into_with_dict, decompress_with_dict, get_maximum_output_size};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use crate::model::{Reading, Sample};
 
@@ -136,7 +137,9 @@ impl History {
     pub fn at<T: DeserializeOwned>(&self, at: Duration) -> Option<(T, Duration, DateTime<Utc>)> {
         let moment = self.0.iter().rfind(|m| m.at <= at)?;
         let json = decompress_with_dict(&moment.packed, moment.length, &moment.dictionary).ok()?;
-        Some((serde_json::from_slice(&json).ok()?, moment.at, moment.wall))
+        // Through `Value`, as in recordings: another way to read samples would make builds slower.
+        let json: Value = serde_json::from_slice(&json).ok()?;
+        Some((serde_json::from_value(json).ok()?, moment.at, moment.wall))
     }
 }
 

@@ -38,7 +38,10 @@ pub(super) fn on_listen(world: &mut World, listen: Listen, now: Now) {
         _ => now.mono,
     };
     world.listen = match listen {
-        Listen::Up { .. } => ListenState::Up { since: now.mono },
+        Listen::Up { channels, .. } => {
+            world.channels = channels;
+            ListenState::Up { since: now.mono }
+        }
         Listen::Down { loss, .. } | Listen::Retry { loss, .. } => {
             ListenState::Down { loss, since: down_since }
         }
@@ -92,7 +95,7 @@ fn log_alerts(world: &mut World, queue: &str, changes: &[Change], now: Now) -> O
 
 pub(super) fn on_sample(world: &mut World, sample: Sample, now: Now) {
     let listens_since = match world.listen {
-        ListenState::Up { since } => Some(since),
+        ListenState::Up { since } if world.listens_to(&sample.queue) => Some(since),
         _ => None,
     };
     let sample = Arc::new(sample);

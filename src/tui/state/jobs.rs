@@ -125,8 +125,9 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
                 let found = found.filter(|id| is_first && list.query.text.as_ref() == Some(id));
                 view.list = Some((Arc::new(*list), now.mono));
                 arrange(app, List::Jobs);
-                // a search for an id leads to its job
-                return open_job(app, queue, found?, false, now);
+                // a search for an id leads to its job, unless a person has opened something else meanwhile
+                let found = found.filter(|_| app.dialog.is_none())?;
+                return open_job(app, queue, found, false, now);
             }
         }
         Event::Job(detail) => match &mut app.dialog {

@@ -99,11 +99,7 @@ impl App {
 
     /// The data on the screen by which findings are judged.
     pub fn finding_facts(&self, now: Now) -> Option<Facts<'_>> {
-        let queue = self.queue()?;
-        let backlog = queue.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
-        let fresh = Facts::new(self.sample()?, backlog, &self.setup.thresholds, self.setup.fallback_s);
-        let heard = queue.series.heard(self.shown_now(now).mono);
-        Some(Facts { age_s: self.sample_age(now)?.as_secs_f64(), heard, ..fresh })
+        self.queue()?.facts(&self.setup, self.shown_now(now).mono)
     }
 
     pub fn types(&self) -> Vec<&TypeLine> {
@@ -292,9 +288,11 @@ fn worker_lines(app: &App) -> Vec<WorkerLine> {
             lines.push(WorkerLine { name, row: None, holder, here });
         }
     }
+    // If reports can't be read, the last ones say who was alive then.
+    let read_at = sample.workers.at().unwrap_or(sample.taken_at);
     lines.sort_by(|a, b| {
         let first = |w: &WorkerLine| {
-            let is_dead = w.row.as_ref().is_some_and(|r| !r.is_alive(sample.taken_at));
+            let is_dead = w.row.as_ref().is_some_and(|r| !r.is_alive(read_at));
             let stuck_until = w.holder.as_ref().filter(|_| is_dead).map(|h| h.next_expiry);
             let is_expired = w.holder.as_ref().is_some_and(|h| h.expired > 0);
             (is_dead && w.holder.is_none(), Reverse(stuck_until), !is_expired, !w.here)

@@ -142,6 +142,13 @@ impl App {
         &self.setup.keys
     }
 
+    /// Keeps the open text from scrolling past its end. Otherwise the next key up would seem to do nothing.
+    pub fn limit_scrolling(&mut self, last_top: usize) {
+        if let Some(top) = self.dialog.as_mut().and_then(Dialog::top) {
+            *top = (*top).min(last_top);
+        }
+    }
+
     /// Data on the screen: live, or from the frozen moment.
     pub fn world(&self) -> &World {
         self.frozen.as_ref().map_or(&self.world, |f| &f.0)

@@ -13,6 +13,8 @@ use crate::model::{Intent, Now};
 pub(super) fn select_row(app: &mut App, list: List, row: usize, top: usize, now: Now) -> Option<Intent> {
     let selection = &app.table(list).selection;
     if list == app.list() && selection.key().is_some() && selection.row() == row {
+        // it must not become another row before the next key
+        app.table_mut(list).selection.hold();
         return open_selected(app, now);
     }
     if list != app.list() {

@@ -5,7 +5,9 @@ use super::lists::List;
 use super::operation::Popup;
 use super::sessions::Held;
 use super::{App, Screen, notice, refuse};
-use crate::model::{Ending, Intent, JobAction, JobMatch, JobState, Now, Operation, Which, session_name};
+use crate::model::{
+    Ending, Intent, JobAction, JobMatch, JobRow, JobState, Now, Operation, Which, session_name,
+};
 use crate::operations::preview_end;
 
 /// Whether this action is possible in the state of the selected job.
@@ -38,11 +40,12 @@ fn writable_queue(app: &mut App, action: &str, now: Now) -> Option<String> {
 pub(super) fn on_job(
     app: &mut App,
     action: JobAction,
+    queue: String,
     id: String,
     state: Option<JobState>,
     now: Now,
 ) -> Option<Intent> {
-    let queue = writable_queue(app, action.word(), now)?;
+    writable_queue(app, action.word(), now)?;
     if let Some(why) = action.refusal(state) {
         notice(app, why, now);
         return None;
@@ -50,7 +53,7 @@ pub(super) fn on_job(
     open(app, Operation::Jobs { queue, action, which: Which::Job(id) })
 }
 
-/// Asks about the selected job, or about all leases of the selected worker.
+/// Asks about the selected job, about all leases of the selected worker, or about all jobs that failed for one cause.
 pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
     let selection = &app.table(app.list()).selection;
     let id = selection.key().map(|key| key.id.clone());
@@ -64,7 +67,12 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
             let queue = writable_queue(app, action.word(), now)?;
             return open(app, Operation::Jobs { queue, action, which: Which::All(only) });
         }
-        List::Causes => return retry_cause(app, id, now),
+        // a few of them first
+        List::Causes if action == JobAction::Retry => {
+            let queue = writable_queue(app, "retry", now)?;
+            let only = JobMatch { cause: Some(id?), careful: true, ..JobMatch::default() };
+            return open(app, Operation::Jobs { queue, action, which: Which::All(only) });
+        }
         List::Leases => {
             app.selected(List::Leases, app.leases()).map(|l| (l.id.clone(), Some(JobState::Running)))
         }
@@ -72,7 +80,10 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
         _ => None,
     };
     match selected {
-        Some((id, state)) => on_job(app, action, id, state, now),
+        Some((id, state)) => {
+            let queue = app.queue()?.name.clone();
+            on_job(app, action, queue, id, state, now)
+        }
         None => {
             let why = match selection.is_gone() {
                 true => "the selected job is gone; select another",
@@ -84,16 +95,9 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
     }
 }
 
-/// Asks whether to retry the jobs that failed for one cause, a few of them first.
-fn retry_cause(app: &mut App, cause: Option<String>, now: Now) -> Option<Intent> {
-    let (queue, action) = (writable_queue(app, "retry", now)?, JobAction::Retry);
-    let only = JobMatch { cause: Some(cause?), careful: true, ..JobMatch::default() };
-    open(app, Operation::Jobs { queue, action, which: Which::All(only) })
-}
-
 /// Asks about all jobs that match the list on the screen: expired leases, or failed jobs of a type.
 pub(super) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
-    if app.list() == List::Causes {
+    if app.list() == List::Causes && action == JobAction::Retry {
         return on_selected(app, action, now);
     }
     let queue = writable_queue(app, action.word(), now)?;
@@ -109,12 +113,18 @@ pub(super) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Inten
             notice(app, "open a type or a cause first, then retry all its jobs", now);
             return None;
         };
-        if view.query.cause.is_some() {
-            return retry_cause(app, view.query.cause.clone(), now);
-        }
         (only.job_type, only.type_title) = (view.query.key.clone(), view.title.clone());
-        let filter = &app.table(List::Jobs).filter;
-        only.error = (!filter.is_empty()).then(|| filter.clone());
+        (only.cause, only.careful) = (view.query.cause.clone(), view.query.cause.is_some());
+        let filter = app.table(List::Jobs).filter.clone();
+        let matches_error = |job: &&JobRow| {
+            job.error.as_ref().is_some_and(|e| e.to_lowercase().contains(&filter.to_lowercase()))
+        };
+        // The server searches only errors.
+        if !filter.is_empty() && !app.jobs().iter().all(matches_error) {
+            notice(app, "clear the filter, or filter by a part of the error", now);
+            return None;
+        }
+        only.error = (!filter.is_empty()).then_some(filter);
     }
     open(app, Operation::Jobs { queue, action, which: Which::All(only) })
 }

@@ -89,7 +89,7 @@ impl Popup {
         }
         let preview = self.preview.as_ref();
         let types = preview.is_some_and(|p| p.typing.is_some());
-        let is_long = preview.is_some_and(|p| p.jobs.len() > 1);
+        let can_stop = preview.is_some_and(Preview::can_be_stopped);
         match (key, &mut self.phase) {
             (Key::Tab, _) => self.shows_sql = !self.shows_sql,
             (Key::Ctrl('y'), _) => {
@@ -102,7 +102,7 @@ impl Popup {
                     leave => leave,
                 };
             }
-            (Key::Esc, Phase::Running { stopping, .. }) if is_long && !*stopping => {
+            (Key::Esc, Phase::Running { stopping, .. }) if can_stop && !*stopping => {
                 *stopping = true;
                 return Outcome::Send(Intent::Stop);
             }

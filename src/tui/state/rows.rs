@@ -54,10 +54,6 @@ impl Row for Cause {
         fixed("last", 13, false, 1).by(|c| time(c.last?)),
     ];
 
-    fn key(&self) -> RowKey {
-        RowKey::new(&self.cause)
-    }
-
     fn cells(&self) -> Vec<&str> {
         vec![&self.cause, &self.job_type]
     }
@@ -72,10 +68,6 @@ impl Row for JobRow {
         growing("worker", 13, 32, 3).by(|j| text(j.holder.as_ref()?)),
         growing("error", 16, 400, 1).by(|j| text(j.error.as_ref()?)),
     ];
-
-    fn key(&self) -> RowKey {
-        RowKey::new(&self.id)
-    }
 
     fn cells(&self) -> Vec<&str> {
         let state = self.state.map_or("", JobState::word);
@@ -123,10 +115,6 @@ impl Row for WorkerLine {
         fixed("reconnects", 11, true, 3).by(|w| number(w.row.as_ref()?.reconnects as f64)),
         growing("host", 10, 24, 7),
     ];
-
-    fn key(&self) -> RowKey {
-        RowKey::new(&self.name)
-    }
 
     fn cells(&self) -> Vec<&str> {
         vec![&self.name, self.row.as_ref().map_or("", |r| r.host.as_str())]

@@ -2,7 +2,7 @@
 
 use super::App;
 use super::selection::RowKey;
-use crate::model::{Pin, PinKind, Session};
+use crate::model::{Pin, PinKind, Session, SessionMark};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Held {
@@ -48,8 +48,9 @@ fn pin_key(p: &Pin) -> RowKey {
 /// A snapshot older than this many transactions is marked, because dead rows pile up behind it.
 const OLD_XIDS: i64 = 10_000;
 
-/// Builds the default order: first the blockers, each with its waiters below it, then the other sessions, then
-/// snapshots without a session. A session that waits for several others is listed below the first one.
+/// Builds the default order: first what holds up others or due jobs, each with its waiters below it, then sessions that hold up
+/// notifications, the other sessions, and snapshots without a session. A session that waits for several others is listed below the
+/// first one.
 fn build_tree(sessions: &[Session], pins: &[Pin]) -> Vec<SessionLine> {
     let oldest = pins.iter().find(|p| p.xids.is_some_and(|n| n >= OLD_XIDS)).map(pin_key);
     let listed = |pid: i32| sessions.iter().position(|s| s.pid == pid);
@@ -74,8 +75,17 @@ fn build_tree(sessions: &[Session], pins: &[Pin]) -> Vec<SessionLine> {
     let mut tree = Tree { sessions, parents: &parents, done: vec![false; sessions.len()], out: Vec::new() };
     let roots: Vec<usize> = (0..sessions.len()).filter(|i| parents[*i].is_none()).collect();
     let has_waiters = |key: &RowKey| parents.iter().any(|p| p.as_ref() == Some(key));
-    let (first, rest): (Vec<usize>, Vec<usize>) =
-        roots.into_iter().partition(|i| has_waiters(&RowKey::new(sessions[*i].pid)));
+    let blocks = |i: &usize| {
+        let session = &sessions[*i];
+        has_waiters(&RowKey::new(session.pid)) || session.marks.contains(&SessionMark::Blocking)
+    };
+    let (first, rest): (Vec<usize>, Vec<usize>) = roots.into_iter().partition(blocks);
+    let keeps_notifications = |i: &usize| {
+        let has = |mark| sessions[*i].marks.contains(&mark);
+        has(SessionMark::NotReading)
+            || has(SessionMark::LongTransaction) && has(SessionMark::ProbableListener)
+    };
+    let (next, rest): (Vec<usize>, Vec<usize>) = rest.into_iter().partition(keeps_notifications);
     for i in first {
         tree.session(i, 0);
     }
@@ -89,7 +99,7 @@ fn build_tree(sessions: &[Session], pins: &[Pin]) -> Vec<SessionLine> {
             tree.session(i, 0);
         }
     }
-    for i in rest {
+    for i in next.into_iter().chain(rest) {
         tree.session(i, 0);
     }
     for p in idle {
@@ -167,6 +177,8 @@ mod tests {
             [(4, 0, 3), (3, 1, 1), (2, 2, 0), (5, 1, 0), (1, 0, 0)],
             "pid 9 is not listed: 5 stands below 4"
         );
+        let holds_due_jobs = Session { marks: vec![SessionMark::Blocking], ..session(2, &[]) };
+        assert_eq!(shown(&build_tree(&[session(1, &[]), holds_due_jobs], &[])), [(2, 0, 0), (1, 0, 0)]);
     }
 
     #[test]

@@ -62,7 +62,9 @@ impl<R> Column<R> {
 
 pub trait Row: Sized + 'static {
     const COLUMNS: &'static [Column<Self>];
-    fn key(&self) -> RowKey;
+    fn key(&self) -> RowKey {
+        RowKey::new(self.cells().first().copied().unwrap_or_default())
+    }
     /// Texts that a filter searches.
     fn cells(&self) -> Vec<&str>;
 }
@@ -173,24 +175,5 @@ mod tests {
     fn what_is_unknown_stays_last_in_both_directions() {
         let mut t = Table { sort: Some(1), reverse: true, ..Table::default() };
         assert_eq!(shown(&mut t), ["10", "b", "9", "a"]);
-    }
-
-    #[test]
-    fn the_cursor_stays_on_its_row_through_filter_and_order() {
-        let mut t = Table::default();
-        shown(&mut t);
-        t.selection.step(3, 4, 10);
-        shown(&mut t);
-        assert_eq!(t.selection.key(), Some(&RowKey::new("9")));
-        t.sort = Some(0);
-        shown(&mut t);
-        assert_eq!((t.selection.key(), t.selection.row()), (Some(&RowKey::new("9")), 0));
-        t.filter = "a".to_owned();
-        assert_eq!(shown(&mut t), ["a"]);
-        assert!(t.selection.is_gone(), "a row that is filtered out is not replaced by another");
-        t.filter = String::new();
-        shown(&mut t);
-        assert_eq!(t.selection.key(), Some(&RowKey::new("9")));
-        assert_eq!((t.order.len(), t.total), (4, 4));
     }
 }

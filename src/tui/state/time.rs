@@ -83,11 +83,8 @@ impl Past {
 
 /// Shows an earlier or later moment: one sample or, for the `Much…` actions, a minute away.
 pub(super) fn step_in_time(app: &mut App, action: Action, now: Now) {
-    let Some(name) = app.queue().map(|q| q.name.clone()) else {
-        return notice(app, "no sample has arrived yet", now);
-    };
     let shown = app.queue().and_then(|q| q.sample.as_ref()).map_or(now.mono, |s| s.1);
-    let Some(history) = app.past.of(&name) else {
+    let Some(history) = app.queue().and_then(|q| app.past.of(&q.name)) else {
         return notice(app, "no sample has arrived yet", now);
     };
     let target = match action {

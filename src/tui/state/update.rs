@@ -12,7 +12,7 @@ use super::moves::{
 use super::outcome::{Item, Outcome};
 use super::palette::Palette;
 use super::time::step_in_time;
-use super::{App, JobsView, Msg, Screen, operate};
+use super::{App, JobsView, Msg, QueueState, Screen, operate};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::{Level, Phase};
 use crate::model::{ActionEvent, Embedded, Ending, Event, Fault, Guide, Intent, JobAction, Now, Operation};
@@ -46,13 +46,11 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Scroll(rows) => match &mut app.dialog {
             None => move_cursor(app, isize::from(rows)),
             // texts scroll, but the wheel must not answer a question
-            Some(dialog @ (Dialog::Help { .. } | Dialog::Job(_) | Dialog::Runbook { .. })) => {
-                let key = if rows < 0 { Key::Up } else { Key::Down };
-                for _ in 0..rows.unsigned_abs() {
-                    dialog.key(key, &app.setup.keys);
+            Some(dialog) => {
+                if let Some(top) = dialog.top() {
+                    *top = top.saturating_add_signed(rows.into());
                 }
             }
-            Some(_) => {}
         },
         Msg::Row { list, row, top } if app.dialog.is_none() => {
             return select_row(app, list, row, top, now).into_iter().collect();
@@ -229,7 +227,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
             let Some(Dialog::Job(view)) = app.dialog.take() else { return None };
             let facts = view.detail.as_ref().and_then(|d| d.found.value()).and_then(Option::as_ref);
             let state = facts.and_then(|f| f.row.state);
-            return operate::on_job(app, action, view.id, state, now);
+            return operate::on_job(app, action, view.queue, view.id, state, now);
         }
         Outcome::Run(item) => {
             app.dialog = None;
@@ -296,7 +294,12 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::SampleSlower => return change_interval(app, false, now),
         Action::NextQueue => next_queue(app, now),
         Action::Theme => set_theme(app, app.theme.wrapping_add(1), now),
-        Action::Palette => app.dialog = Some(Dialog::Palette(Palette::new(app))),
+        Action::Palette => {
+            // a command chosen there is about the row that's selected now
+            let list = app.list();
+            app.table_mut(list).selection.hold();
+            app.dialog = Some(Dialog::Palette(Palette::new(app)));
+        }
         Action::Copy => return copy_selected(app, now),
         Action::Redraw => return Some(Intent::Redraw),
         Action::Suspend => return Some(Intent::Suspend),
@@ -305,7 +308,17 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Lessons => app.dialog = Some(Dialog::of_lessons()),
         Action::LessonAgain => return app.world.guide.as_ref()?.0.lesson.map(|l| Intent::Lesson(Some(l))),
         Action::PauseProducers => return Some(Intent::Fault(Fault::PauseProducers)),
-        Action::Alerts => app.dialog = Some(Dialog::Alerts { at: first_alert(app) }),
+        Action::Alerts => {
+            // The line at the top also counts the alerts of other queues.
+            let fires = |queue: &QueueState| !queue.alerts.firing().is_empty();
+            let is_well = app.problems(now).is_empty() && !app.queue().is_some_and(fires);
+            if let Some(at) = app.world().queues.iter().position(fires).filter(|_| is_well) {
+                let name = app.world().queues[at].name.clone();
+                super::moves::show_queue(app, at);
+                notice(app, format!("switched to queue {name}, which has an alert"), now);
+            }
+            app.dialog = Some(Dialog::Alerts { at: first_alert(app) });
+        }
         Action::Play(play) => return Some(Intent::Play(play)),
         Action::Worker => return toggle_worker(app, now),
         Action::CancelQuery => operate::on_session(app, Ending::Cancel, now),

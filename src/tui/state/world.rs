@@ -7,9 +7,10 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 
 use super::events::Log;
+use super::setup::Setup;
 use super::steps::Steps;
-use crate::diagnosis::Board;
 use crate::diagnosis::series::Series;
+use crate::diagnosis::{Board, Facts};
 use crate::model::{
     Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, Role, Sample, Server, Wake,
 };
@@ -58,6 +59,15 @@ impl QueueState {
         before
     }
 
+    /// The data by which findings are judged. `None` before the first sample.
+    pub fn facts<'a>(&'a self, setup: &'a Setup, mono: Duration) -> Option<Facts<'a>> {
+        let (sample, arrived) = self.sample.as_ref()?;
+        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
+        let fresh = Facts::new(sample, backlog, &setup.thresholds, setup.fallback_s);
+        let age_s = mono.saturating_sub(*arrived).as_secs_f64();
+        Some(Facts { age_s, heard: self.series.heard(mono), ..fresh })
+    }
+
     /// The server's clock. `None` before the first sample.
     pub fn server_time(&self, mono: Duration) -> Option<DateTime<Utc>> {
         let (sample, arrived) = self.sample.as_ref()?;
@@ -71,30 +81,18 @@ impl QueueState {
 }
 
 /// Everything that the screens show. Freezing the screen clones it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct World {
     pub server: Option<Server>,
     pub link: LinkState,
     pub listen: ListenState,
+    /// Channels that pgwake listens on. Queues that were added since aren't among them.
+    pub(super) channels: Vec<String>,
     pub worker: Embedded,
     pub queues: Vec<QueueState>,
     pub log: Log,
     /// The box of a lesson or a fault of the demo, and when it appeared (monotonic).
     pub guide: Option<(Guide, Duration)>,
-}
-
-impl Default for World {
-    fn default() -> Self {
-        Self {
-            server: None,
-            link: LinkState::Connecting,
-            listen: ListenState::Connecting,
-            worker: Embedded::Off { trouble: None },
-            queues: Vec::new(),
-            log: Log::default(),
-            guide: None,
-        }
-    }
 }
 
 impl World {
@@ -111,6 +109,11 @@ impl World {
             }
         };
         &mut self.queues[at]
+    }
+
+    pub(super) fn listens_to(&self, queue: &str) -> bool {
+        let facts = self.server.iter().flat_map(|server| &server.queues).find(|facts| facts.name == queue);
+        facts.is_none_or(|facts| facts.all_channels().any(|name| self.channels.iter().any(|c| c == name)))
     }
 
     pub(super) fn count_wakeups(&mut self, wake: &Wake, now: Now) {

@@ -11,12 +11,9 @@ use crate::text::clean;
 #[serde(deny_unknown_fields)]
 pub(super) struct File {
     pub(super) name: String,
-    #[serde(default)]
     pub(super) inherits: Option<String>,
     /// The colour to check contrast against; drawn only if `filled`.
-    #[serde(default)]
     pub(super) background: Option<String>,
-    #[serde(default)]
     pub(super) filled: Option<bool>,
     #[serde(default)]
     pub(super) palette: BTreeMap<String, String>,
@@ -25,17 +22,13 @@ pub(super) struct File {
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub(super) struct Looks {
     pub(super) fg: Option<String>,
     pub(super) bg: Option<String>,
-    #[serde(default)]
     pub(super) bold: bool,
-    #[serde(default)]
     pub(super) dim: bool,
-    #[serde(default)]
     pub(super) underlined: bool,
-    #[serde(default)]
     pub(super) reversed: bool,
 }
 

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
-use super::lease::whole_seconds;
+use super::reading::whole_seconds;
 use super::rows::{Rows, key_hints, push_wrapped, scroll};
 use crate::diagnosis::{FINDINGS, Facts, Finding, Judged, Phase, State, Verdict};
 use crate::text::{ago, fit, hang, width};

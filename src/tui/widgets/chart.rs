@@ -64,19 +64,12 @@ pub(in crate::tui) fn draw_columns(
     }
 }
 
-const BLOCKS: [&str; 8] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
+const BLOCKS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
 
-/// One character per column, empty where a value is missing. Only a value above `full` fills its cell.
+/// One character per column, empty where a value is missing. `full` is above zero, and no value is above it.
 pub(in crate::tui) fn spark(columns: &[Option<f64>], full: f64) -> String {
-    let full = if full > 0.0 { full } else { 1.0 };
-    columns
-        .iter()
-        .map(|v| match v {
-            None => " ",
-            Some(v) if *v > full => BLOCKS[7],
-            Some(v) => BLOCKS[(((v / full).max(0.0) * 6.0).round() as usize).min(6)],
-        })
-        .collect()
+    let block = |v: &f64| BLOCKS[((v / full * 6.0).round() as usize).min(6)];
+    columns.iter().map(|v| v.as_ref().map_or(" ", block)).collect()
 }
 
 #[cfg(test)]
@@ -106,11 +99,6 @@ mod tests {
 
     #[test]
     fn a_gap_is_empty_and_a_zero_is_not() {
-        assert_eq!(spark(&[Some(0.0), None, Some(5.0), Some(10.0), Some(99.0)], 10.0), "▁ ▄▇█");
-    }
-
-    #[test]
-    fn a_scale_of_nothing_draws_the_ground() {
-        assert_eq!(spark(&[Some(0.0), Some(0.0)], 0.0), "▁▁");
+        assert_eq!(spark(&[Some(0.0), None, Some(5.0), Some(10.0)], 10.0), "▁ ▄▇");
     }
 }

@@ -111,7 +111,10 @@ pub(super) fn job(ui: Ui<'_>, view: &JobView, cells: usize, room: usize) -> Rows
 
 /// Why it doesn't run, then what happened to it.
 fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: &JobFacts, cells: usize) {
-    let why = ui.app.finding_facts(ui.now).map(|facts| explain(f, facts).text).unwrap_or_default();
+    // The job is read now, from its own queue.
+    let queue = ui.app.live().queue(&view.queue);
+    let facts = queue.and_then(|queue| queue.facts(ui.app.setup(), ui.now.mono));
+    let why = facts.map(|facts| explain(f, facts).text).unwrap_or_default();
     push_wrapped(ui, rows, &why, Role::Title, cells);
     rows.push(Vec::new());
     let expired = f.expires.is_some_and(|e| e <= detail.taken_at) && f.row.state == Some(JobState::Running);

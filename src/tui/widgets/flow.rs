@@ -57,7 +57,8 @@ pub(in crate::tui) fn draw_waiting(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         title.push(ui.piece(format!(" · {}", ready.value), ready.role));
         let scheduled =
             s.counts.scheduled.value().filter(|n| **n > 0).map(|n| format!("{} scheduled", count(*n)));
-        let oldest = s.vitals.oldest_ready.value().copied().flatten().map(|s| format!("oldest {}", age(s)));
+        let oldest =
+            s.vitals.oldest_ready.current().copied().flatten().map(|s| format!("oldest {}", age(s)));
         let types = ui.app.types().into_iter().filter(|line| ui.app.pause_of(&line.job_type).is_some());
         let paused: u64 = types.filter_map(|line| line.jobs[0]).sum();
         let paused = (paused > 0).then(|| format!("{} paused", count(paused)));

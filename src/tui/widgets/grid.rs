@@ -9,6 +9,7 @@ use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, Stateful
 
 use crate::text::{count, pad_left, width};
 use crate::tui::paint::{self, Piece, shorten};
+use crate::tui::state::Msg;
 use crate::tui::state::lists::List;
 use crate::tui::state::selection::Selection;
 use crate::tui::state::table::{Column, QUEUE, Row, Table};
@@ -33,19 +34,11 @@ fn column_widths<R>(
             used += need;
         }
     }
-    let mut left = room.saturating_sub(used);
-    while left > 0 {
-        let mut grew = false;
-        for (i, c) in columns.iter().enumerate() {
-            if out[i] > 0 && out[i] < c.most && left > 0 {
-                out[i] += 1;
-                left -= 1;
-                grew = true;
-            }
-        }
-        if !grew {
-            break;
-        }
+    for _ in used..room {
+        let can_grow = |i: &usize| out[*i] > 0 && out[*i] < columns[*i].most;
+        let least = (0..out.len()).filter(can_grow).min_by_key(|i| out[*i] - columns[*i].cells);
+        let Some(i) = least else { break };
+        out[i] += 1;
     }
     out
 }
@@ -137,7 +130,7 @@ impl<R: Row> Grid<'_, R> {
             let cells = (*w as u16).min(inner.right().saturating_sub(x));
             paint::draw_text(buf, x, inner.y, cells, &text, ui.style(role));
             if c.value.is_some() {
-                ui.zones.borrow_mut().add_head(Rect::new(x, inner.y, cells, 1), self.list, i);
+                ui.zones.borrow_mut().add(Rect::new(x, inner.y, cells, 1), Msg::Head(self.list, i));
             }
             x = x.saturating_add(*w as u16 + 1).min(inner.right());
         }

@@ -2,28 +2,24 @@
 
 use chrono::{DateTime, Utc};
 
-use crate::text::{age, ago};
+use crate::text::ago;
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
+use crate::tui::widgets::reading::{is_old, whole_seconds};
 use crate::tui::{Role, Ui};
 
 /// Width of the bar, without the time left.
 const BAR: usize = EXPIRY - 8;
 
-/// `1m58s`, `42s`: whole seconds, for countdowns.
-pub(in crate::tui) fn whole_seconds(seconds: f64) -> String {
-    age(seconds.max(0.0).floor()).replace(".0s", "s")
-}
-
-/// A bar that drains until a lease of `worker` expires, then for how long it has been expired. A stale sample gives no
-/// verdict, because the lease may have been renewed since.
+/// A bar that drains until a lease of `worker` expires, then for how long it has been expired. Old leases give no
+/// verdict, because they may have been renewed since.
 pub(in crate::tui) fn expiry_bar(
     ui: Ui<'_>,
     worker: &str,
     expires: Option<DateTime<Utc>>,
     now: DateTime<Utc>,
 ) -> Vec<Piece> {
-    let stale = ui.app.is_stale(ui.now);
+    let stale = is_old(ui, |s| &s.holders);
     let style = |role| ui.style(if stale { Role::Dim } else { role });
     let Some(expires) = expires else {
         return vec![("○ never expires".to_owned(), style(Role::Warn))];
@@ -53,7 +49,7 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
     };
     let now = ui.app.server_now(ui.now);
     let silent = ago((now - row.seen_at).as_seconds_f64());
-    if ui.app.is_stale(ui.now) {
+    if is_old(ui, |s| &s.workers) {
         return ui.piece(format!("? {silent}"), Role::Dim);
     }
     if row.is_alive(now) {

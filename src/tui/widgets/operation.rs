@@ -2,7 +2,7 @@
 
 use super::lease::worker_state;
 use super::rows::{Rows, field, key_hints, plain_text, push_field, push_wrapped};
-use crate::model::{JobMatch, Operation, Which};
+use crate::model::{JobMatch, Operation, Preview, Which};
 use crate::text::{count, counted};
 use crate::tui::state::operation::{Phase, Popup};
 use crate::tui::{Role, Ui};
@@ -60,12 +60,13 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
             let of = popup.preview.as_ref().map_or(0, |p| p.jobs.len() as u64);
             let text = match (of, stopping) {
                 (_, false) if !popup.step.is_empty() => popup.step.clone(),
-                (0 | 1, _) => "sent, waiting for the server …".to_owned(),
                 (_, true) => format!("stopping after this batch, {} done …", counted(*jobs, "job")),
+                (0 | 1, _) => "sent, waiting for the server …".to_owned(),
                 (_, false) => format!("{} of {} …", count(*jobs), counted(of, "job")),
             };
             question.push(plain_text(ui, text));
-            keys = vec![("Esc", if of > 1 && !stopping { "stop" } else { "close" })];
+            let can_stop = popup.preview.as_ref().is_some_and(Preview::can_be_stopped) && !stopping;
+            keys = vec![("Esc", if can_stop { "stop" } else { "close" })];
         }
         Phase::Over { ok, text } => {
             let (mark, role) = if *ok { ("✔", Role::Ok) } else { ("▲", Role::Warn) };

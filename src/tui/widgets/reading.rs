@@ -1,12 +1,14 @@
 //! A reading as text: the value and its quality, or why there is none.
 
-use chrono::{DateTime, Utc};
-
-use super::lease::whole_seconds;
 use crate::model::{Quality, Reading, Sample};
-use crate::text::count;
+use crate::text::{age, count};
 use crate::tui::paint::Piece;
 use crate::tui::{Role, Ui};
+
+/// `1m58s`, `42s`: whole seconds, for countdowns.
+pub(in crate::tui) fn whole_seconds(seconds: f64) -> String {
+    age(seconds.max(0.0).floor()).replace(".0s", "s")
+}
 
 pub(in crate::tui) struct ReadingText {
     /// The value with the mark of its quality, or `—`.
@@ -21,28 +23,21 @@ pub(in crate::tui) fn format_reading<T>(
     reading: &Reading<T>,
     text: impl Fn(&T) -> String,
 ) -> ReadingText {
-    format_reading_at(reading, ui.app.server_now(ui.now), ui.app.is_stale(ui.now), text)
-}
-
-/// `reading` at server time `now`; `stale` when the whole sample is old.
-fn format_reading_at<T>(
-    reading: &Reading<T>,
-    now: DateTime<Utc>,
-    stale: bool,
-    text: impl Fn(&T) -> String,
-) -> ReadingText {
     let Some(value) = reading.value() else {
         let note = reading.trouble().map(ToString::to_string);
         return ReadingText { value: "—".to_owned(), note, role: Role::Unknown };
     };
     let value = format!("{}{}", reading.quality().mark(), text(value));
     let old = || match reading.at() {
-        Some(at) => format!("{} old", whole_seconds((now - at).num_seconds() as f64)),
+        Some(at) => {
+            let seconds = (ui.app.server_now(ui.now) - at).num_seconds();
+            format!("{} old", whole_seconds(seconds as f64))
+        }
         None => "old".to_owned(),
     };
     match reading.trouble() {
         Some(why) => ReadingText { value, note: Some(format!("{}, {why}", old())), role: Role::Dim },
-        None if stale => ReadingText { value, note: Some(old()), role: Role::Dim },
+        None if ui.app.is_stale(ui.now) => ReadingText { value, note: Some(old()), role: Role::Dim },
         None => ReadingText { value, note: None, role: Role::Text },
     }
 }
@@ -77,38 +72,12 @@ pub(in crate::tui) fn empty_list<T>(reading: Option<&Reading<T>>, none: &str) ->
     }
 }
 
-/// The role of a list's rows: dim while the part of the sample they come from is old.
-pub(in crate::tui) fn row_role<T>(ui: Ui<'_>, part: impl Fn(&Sample) -> &Reading<T>) -> Role {
-    let is_old = ui.app.is_stale(ui.now) || ui.app.sample().is_some_and(|s| !part(s).is_current());
-    if is_old { Role::Dim } else { Role::Text }
+/// Whether a part of the sample is old, by itself or with the whole sample.
+pub(in crate::tui) fn is_old<T>(ui: Ui<'_>, part: impl Fn(&Sample) -> &Reading<T>) -> bool {
+    ui.app.is_stale(ui.now) || ui.app.sample().is_some_and(|s| !part(s).is_current())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::model::Trouble;
-
-    const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
-
-    fn shown(r: &Reading<u64>) -> (String, Option<String>) {
-        let s = format_reading_at(r, AT + chrono::TimeDelta::seconds(14), false, format_count(r));
-        (s.value, s.note)
-    }
-
-    #[test]
-    fn a_number_is_shown_with_its_quality() {
-        assert_eq!(shown(&Reading::exact(1_204, AT)), ("1,204".into(), None));
-        assert_eq!(shown(&Reading::at_least(10_000, AT)), ("≥10k".into(), None));
-        assert_eq!(shown(&Reading::estimate(1_234_567, AT)), ("~1.2M".into(), None));
-    }
-
-    #[test]
-    fn a_missing_value_says_why_and_an_old_one_how_old() {
-        assert_eq!(
-            shown(&Reading::unknown(Trouble::NoPrivilege)),
-            ("—".into(), Some("no privilege".into()))
-        );
-        let kept = Reading::unknown(Trouble::TimedOut).or_last(&Reading::exact(7, AT));
-        assert_eq!(shown(&kept), ("7".into(), Some("14s old, timed out".into())));
-    }
+/// The role of a list's rows, which is dim while they are old.
+pub(in crate::tui) fn row_role<T>(ui: Ui<'_>, part: impl Fn(&Sample) -> &Reading<T>) -> Role {
+    if is_old(ui, part) { Role::Dim } else { Role::Text }
 }

@@ -50,7 +50,9 @@ pub(in crate::tui) fn push_wrapped(ui: Ui<'_>, rows: &mut Rows, text: &str, role
 /// doesn't jump while you scroll.
 pub(super) fn scroll(ui: Ui<'_>, rows: Rows, top: usize, room: usize, mut keys: Vec<Piece>) -> Rows {
     let room = room.saturating_sub(2).max(1);
-    let top = top.min(rows.len().saturating_sub(room));
+    let last = rows.len().saturating_sub(room);
+    ui.zones.borrow_mut().last_top = last;
+    let top = top.min(last);
     let widest = rows.iter().map(|r| paint::pieces_width(r)).max().unwrap_or(0);
     keys.push(ui.piece(" ".repeat(widest.saturating_sub(paint::pieces_width(&keys))), Role::Text));
     let mut visible: Rows = rows.into_iter().skip(top).take(room).collect();

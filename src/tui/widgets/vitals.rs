@@ -3,8 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::lease::whole_seconds;
-use super::reading::format_reading;
+use super::reading::{format_reading, whole_seconds};
 use crate::config::Thresholds;
 use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range, Verdict, find};
