@@ -9,9 +9,9 @@ use clap::Args;
 use futures_util::FutureExt;
 use tokio::sync::{mpsc, watch};
 
+use super::event_loop::{self, Appearance, COMMANDS_END, Pause, PauseRequest, ScreenError, ScreenOptions};
 use super::handler::JobHandler;
 use super::intents::{EmbeddedWorker, IntentRunner};
-use super::screen::{self, Appearance, COMMANDS_END, Pause, PauseRequest, ScreenError, ScreenOptions};
 use super::{
     Connect, Failure, Outcome, THREADS_END, choose_profiles, print_err, recorder, resolve_conninfo,
     runtime, settings,
@@ -94,7 +94,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         None => state::WorkerSetup::Unavailable { how: why_none.unwrap_or_else(|| NO_HANDLER.to_owned()) },
     };
     setup.runs = handler.as_ref().and_then(JobHandler::exec).map(worker::Exec::command_line);
-    setup.utc_offset_s = screen::utc_offset_s();
+    setup.utc_offset_s = event_loop::utc_offset_s();
     let feed = Arc::new(Feed::default());
     let network = Network {
         sampler,
@@ -160,7 +160,7 @@ pub(super) fn run_dashboard(
         })?;
     // After a panic of the screen, the network side must still end gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
-        Ok::<_, Failure>(runtime()?.block_on(screen::run(setup, feed, intents, options)))
+        Ok::<_, Failure>(runtime()?.block_on(event_loop::run(setup, feed, intents, options)))
     }));
     let _ = leave.send(true);
     let _ = ended.recv_timeout(NETWORK_END);

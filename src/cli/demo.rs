@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::dashboard::{Network, run_dashboard};
-use super::screen::{Appearance, ScreenError, utc_offset_s};
+use super::event_loop::{Appearance, ScreenError, utc_offset_s};
 use super::signals::QuitSignals;
 use super::{Failure, Outcome, block_on, print, print_err, runtime, settings};
 use crate::config::{self, Settings};

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::settings::same_queue;
 use super::{Connect, Outcome, print, sampler_setup};
-use crate::diagnosis::why::describe_cause;
+use crate::diagnosis::why_job_waits::describe_cause;
 use crate::model::Backlog;
 use crate::sampler::SlowSampler;
 use crate::text::{count, counted};

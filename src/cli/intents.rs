@@ -8,8 +8,8 @@ use futures_util::FutureExt;
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
 
+use super::event_loop::PauseRequest;
 use super::handler::JobHandler;
-use super::screen::PauseRequest;
 use crate::demo::Demo;
 use crate::model::{ActionEvent, Ended, Event, Guide, Intent, Preview, Sink, WorkerEvent};
 use crate::operations::{Operator, Stopper};

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::status::Watched;
 use super::{Connect, Failure, Outcome, failures, leases, operation, print, sampler_setup, settings};
-use crate::diagnosis::why::{Why, explain, explain_unread, history};
+use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::{bytes_count, clean};
 

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
+use super::event_loop::{self, Appearance, ScreenError};
 use super::player::Player;
-use super::screen::{self, Appearance, ScreenError};
 use super::source::Source;
 use super::{Failure, Outcome, block_on, print_err, screenshot, settings};
 use crate::text::parse_time;
@@ -41,6 +41,6 @@ pub(super) fn play(connect: &super::Connect, player: Player, appearance: &Appear
     crate::tui::terminal::Guard::check().map_err(|e| Failure::usage(ScreenError::NoTerminal(e)))?;
     let options = settings::screen_options(&settings::load(connect)?, appearance, player.start);
     block_on(async {
-        screen::show(Source::Replay(Box::new(player)), options).await.map_err(Failure::failed)
+        event_loop::show(Source::Replay(Box::new(player)), options).await.map_err(Failure::failed)
     })
 }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use etcetera::BaseStrategy;
 
-use super::screen::{Appearance, ScreenOptions};
+use super::event_loop::{Appearance, ScreenOptions};
 use super::{Connect, Failure, Outcome};
 use crate::config::{Settings, Target, others_may_change};
 use crate::postgres::{Setting, Source};

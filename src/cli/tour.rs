@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use super::event_loop::Appearance;
 use super::player::{Player, Step};
-use super::screen::Appearance;
 use super::{Connect, Outcome, replay};
 use crate::record;
 

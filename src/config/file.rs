@@ -9,7 +9,7 @@ use super::keys::{self, Action, KEYS, Key};
 use super::reader::{ConfigError, Entry, Mistake, Section};
 use super::rules::words;
 use super::settings::{HandlerKind, Settings};
-use super::table::{SECTIONS, SETTINGS};
+use super::settings_table::{SECTIONS, SETTINGS};
 use super::target::Target;
 use crate::text::{clean, did_you_mean};
 

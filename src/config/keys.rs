@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-pub use super::key::Key;
+pub use super::key_names::Key;
 use crate::model::{JobAction, Play, Screen};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

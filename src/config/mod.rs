@@ -2,13 +2,13 @@
 
 mod access;
 mod file;
-mod key;
+mod key_names;
 mod keymap;
 pub mod keys;
 mod reader;
 mod rules;
 mod settings;
-mod table;
+mod settings_table;
 mod target;
 
 pub use access::{create_file, open_private_log, others_may_change, state_file};

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use super::boards::Boards;
 use super::figures::{FIGURES, Figure, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::{FINDINGS, is_server_wide};
 use super::range::Range;
+use super::tracker::Boards;
 use crate::model::{Quality, Sample, Trouble};
 use crate::text::without_secrets;
 

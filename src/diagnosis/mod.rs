@@ -1,7 +1,6 @@
 //! Is work getting done, and if not, why? Everything that judges figures is here, and none of it does I/O.
 
 mod alerts;
-mod boards;
 pub mod check;
 mod facts;
 pub mod figures;
@@ -11,11 +10,12 @@ pub mod headline;
 mod range;
 pub mod runbook;
 pub mod series;
-pub mod why;
+mod tracker;
+pub mod why_job_waits;
 
 pub use alerts::{Board, Change, Phase, State};
-pub use boards::Boards;
 pub use facts::Facts;
 pub use finding::{Finding, Judged, Level, Verdict};
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 pub use range::Range;
+pub use tracker::Boards;

@@ -3,7 +3,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::words::words;
+use super::text_enum::words;
 use super::{Inconsistent, LockedRows, NotifyTrigger, Percentiles, Pin, Reading};
 
 words! {

@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::Fault;
-use super::words::words;
+use super::text_enum::words;
 
 words! {
     name:

@@ -4,41 +4,41 @@
 //! else connects the two.
 
 mod backlog;
-mod check;
+mod connection_state;
+mod doctor;
 mod event;
 mod evidence;
 mod fault;
 mod guide;
 mod intent;
-mod keyword;
 mod lease;
-mod link;
-mod moment;
+mod libpq_keyword;
 mod operation;
 mod reading;
 mod sample;
 mod server;
 mod session;
-mod words;
+mod step;
+mod text_enum;
 mod worker;
 
 pub use backlog::*;
-pub use check::*;
+pub use connection_state::*;
+pub use doctor::*;
 pub use event::*;
 pub use evidence::*;
 pub use fault::*;
 pub use guide::*;
 pub use intent::*;
-pub use keyword::*;
 pub use lease::*;
-pub use link::*;
-pub use moment::*;
+pub use libpq_keyword::*;
 pub use operation::*;
 pub use reading::*;
 pub use sample::*;
 pub use server::*;
 pub use session::*;
-pub(crate) use words::words;
+pub use step::*;
+pub(crate) use text_enum::words;
 pub use worker::*;
 
 use std::time::Duration;

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::words::words;
+use super::text_enum::words;
 
 words! {
     word:

@@ -1,7 +1,7 @@
 //! Release, retry, give up and run now: on one job, or on all that match.
 
 use super::batches::{NAMED, Tally, change_all};
-use super::{Operator, careful, operator_name};
+use super::{Operator, careful_retry, operator_name};
 use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, Which};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::{self, Audit, Change, Queue, QueueError};
@@ -55,7 +55,7 @@ impl Operator {
         let many = matches!(which, Which::All(_));
         let change = Change { action, many, live: preview.typing.is_some(), wake: true, audit: &audit };
         if matches!(which, Which::All(only) if only.careful) {
-            return Ok(careful::retry(session, queue, change, &preview.jobs, &stopper, &*sink).await);
+            return Ok(careful_retry::retry(session, queue, change, &preview.jobs, &stopper, &*sink).await);
         }
         let tally = change_all(session, queue, change, &preview.jobs, &stopper, &*sink).await;
         let nothing = |why: &str| format!("nothing was changed: {why}");
@@ -159,7 +159,7 @@ async fn preview_matching(
     preview.target = format!("{at_least}{}{}", counted(jobs.len() as u64, what), describe_match(only));
     preview.effect = preview.effect.replacen("It ", "Each job ", 1);
     if only.careful {
-        preview.effect += &careful::effect();
+        preview.effect += &careful_retry::effect();
     }
     if jobs.is_empty() {
         preview.refusal = Some(format!("{}: nothing to {}", preview.target, action.word()));

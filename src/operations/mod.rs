@@ -3,7 +3,7 @@
 
 mod audit;
 mod batches;
-mod careful;
+mod careful_retry;
 mod jobs;
 mod pauses;
 mod sessions;

@@ -5,7 +5,7 @@
 
 mod backlog;
 mod change;
-mod check;
+mod check_plans;
 mod claim;
 mod claim_index;
 mod detect;
@@ -16,7 +16,6 @@ mod faults;
 mod finish;
 mod migrate;
 mod missing_indexes;
-mod moments;
 mod open;
 mod pauses;
 pub mod profile;
@@ -27,12 +26,13 @@ mod scratch;
 mod sql;
 mod suggest;
 mod undo;
+mod worker_steps;
 mod workers;
 
 use std::sync::Arc;
 
 pub use change::{Audit, Change, Changed, Outcomes};
-pub use check::CheckedStatement;
+pub use check_plans::CheckedStatement;
 pub(crate) use claim::compare_ids;
 pub use claim::{Claim, ClaimRequest, Earliest, Job, JobFilter, Mark};
 pub use detect::open_all;
@@ -44,7 +44,6 @@ pub use migrate::{
     schema_version,
 };
 pub use missing_indexes::{MissingFigures, Part};
-pub use moments::{MomentReader, ServerClock, ask_for_watchers, watch_workers, write_moments};
 pub use open::{Problem, QueueError};
 pub use pauses::Claimable;
 pub use prune::Pruned;
@@ -52,6 +51,7 @@ pub use read::CappedCounts;
 pub use scratch::{Tally, mark_scratch};
 pub use suggest::read_table_shape;
 pub use undo::LostClaim;
+pub use worker_steps::{MomentReader, ServerClock, ask_for_watchers, watch_workers, write_moments};
 pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
 
 use crate::model::QueueFacts;

@@ -11,10 +11,10 @@ use tokio::join;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::locks::{self, LockSummary};
 use super::low_mark::{Found, LowMark};
-use super::pins::{CATALOGS_ONLY, find_pins};
 use super::probes::{self, Clock, Connections};
 use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
 use super::standby;
+use super::vacuum_blockers::{CATALOGS_ONLY, find_pins};
 use crate::config::{Sampling, Thresholds};
 use crate::model::{
     Cost, Counts, Evidence, Lease, LockedRows, NotifyLock, Pause, Pin, PinKind, Quality, Reading, Sample,

@@ -5,12 +5,12 @@ mod feed;
 mod leases;
 mod locks;
 mod low_mark;
-mod pins;
 pub(crate) mod probes;
 mod rates;
 mod run;
 mod slow;
 mod standby;
+mod vacuum_blockers;
 mod watch;
 
 pub use feed::{Feed, log_note};

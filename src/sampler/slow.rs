@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::fast::reading;
 use super::probes::Clock;
 use super::run::{Opened, Setup, open};
-use super::{pins, probes, standby};
+use super::{probes, standby, vacuum_blockers};
 use crate::model::{
     Backlog, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sink, Trouble,
 };
@@ -140,7 +140,9 @@ impl SlowSampler {
                 };
                 let ask = async {
                     join!(
-                        async { if is_full { Some(pins::find_pins(session).await) } else { None } },
+                        async {
+                            if is_full { Some(vacuum_blockers::find_pins(session).await) } else { None }
+                        },
                         join_all(queues.iter().map(read))
                     )
                 };

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Msg, Screen, operate};
+use super::state::{Msg, Screen, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Scope};
@@ -94,7 +94,7 @@ pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
 fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
     is_allowed(ui, binding)
         && ui.app.offers(binding.scope)
-        && !matches!(binding.action, Action::Job(action) if !operate::fits_selected(ui.app, action))
+        && !matches!(binding.action, Action::Job(action) if !start_operation::fits_selected(ui.app, action))
 }
 
 fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {

@@ -16,9 +16,9 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::group::{self, Groups};
 use super::handler::{Handler, HandlerError};
 use super::inflight::cleanup_time;
+use super::process_group::{self, Groups};
 use crate::queue::Job;
 use crate::text::{clean, clean_block, time_text};
 
@@ -141,7 +141,7 @@ impl Handler for Exec {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
         let tail = Tail::default();
         let mut command = self.command(&job);
-        let started = group::start(&mut command, &self.groups, cleanup_time(job.lease), |child| {
+        let started = process_group::start(&mut command, &self.groups, cleanup_time(job.lease), |child| {
             let mut pipes = JoinSet::new();
             if let Some(stderr) = child.stderr.take() {
                 pipes.spawn(read_tail(stderr, tail.clone()));

@@ -7,10 +7,10 @@
 use std::time::{Duration, Instant};
 
 use super::debounce::Debounce;
-use super::late::LateLooks;
-use super::moments::Moments;
+use super::late_commits::LateLooks;
 use super::sessions::SentClaim;
 use super::stats::Stats;
+use super::steps::Moments;
 use crate::model::{ScanReason, Step, Wake};
 use crate::queue::{Claim, Mark, Queue};
 

@@ -9,7 +9,7 @@ use std::num::NonZero;
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use pgwake::cli::screen::{self, ScreenOptions};
+use pgwake::cli::event_loop::{self, ScreenOptions};
 use pgwake::model::*;
 use pgwake::sampler::Feed;
 use pgwake::tui::terminal::Colours;
@@ -87,7 +87,7 @@ fn program() {
         ..ScreenOptions::from_env(Instant::now())
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let left = runtime.block_on(screen::run(fixtures::setup(), feed, intents, options));
+    let left = runtime.block_on(event_loop::run(fixtures::setup(), feed, intents, options));
     match left {
         Ok(()) => println!("LEFT"),
         Err(e) => println!("FAILED {e}"),

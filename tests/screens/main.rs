@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod alerts;
-mod boards;
 mod diagnosis;
 mod evidence;
 #[path = "../support/fixtures.rs"]
@@ -14,4 +13,5 @@ mod overview;
 mod pictures;
 mod series;
 mod sizes;
+mod tracker;
 mod update;

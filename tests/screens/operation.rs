@@ -3,7 +3,7 @@
 use pgwake::config::keys::Key;
 use pgwake::model::*;
 use pgwake::tui::state::lists::List;
-use pgwake::tui::state::operation::{Phase, Popup};
+use pgwake::tui::state::operation_popup::{Phase, Popup};
 use pgwake::tui::state::{App, Msg, Screen, dialog::Dialog, update};
 
 use crate::fixtures::*;

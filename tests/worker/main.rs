@@ -18,9 +18,9 @@ mod far_away;
 mod faults;
 mod leases;
 mod locks;
-mod moments;
 mod slow_links;
 mod speed;
+mod steps;
 mod types;
 
 /// Tests that write a million rows take turns. Together they would make each other late.

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use clap::{ArgAction, Args, Parser, Subcommand};
 
 use super::{
-    check, completions, config, dashboard, demo, doctor, drill, enqueue, job, man, metrics, migrate,
-    profile, replay, runbook, screen, screenshot, status, work,
+    check, completions, config, dashboard, demo, doctor, drill, enqueue, event_loop, job, man, metrics,
+    migrate, profile, replay, runbook, screenshot, status, work,
 };
 
 pub use read::one_line;
@@ -92,7 +92,7 @@ pub enum Command {
     /// Start a throwaway PostgreSQL with producers and workers, and watch it. Press F to inject faults.
     Demo(demo::DemoArgs),
     /// Watch how a stuck queue is found and fixed, in half a minute. Needs no server.
-    Tour(screen::Appearance),
+    Tour(event_loop::Appearance),
     /// Run a worker that claims jobs and handles them.
     #[command(after_help = work::ENVIRONMENT)]
     Work(Box<work::WorkArgs>),

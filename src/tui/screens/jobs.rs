@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use crate::config::keys::Action;
-use crate::diagnosis::why::is_growing;
+use crate::diagnosis::why_job_waits::is_growing;
 use crate::model::{Backlog, Cause, JobRow, JobState, Reading, TableFacts, kind_within};
 use crate::text::{age, ago, attempts, bytes_count, count, counted, fit, millis, percent};
 use crate::tui::paint::{self, Piece, shorten_middle};

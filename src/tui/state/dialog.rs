@@ -1,7 +1,7 @@
 //! Dialogs, and what keys do in them.
 
 use super::lists::WorkerLine;
-pub use super::operation::Popup;
+pub use super::operation_popup::Popup;
 use super::outcome::Item;
 use super::palette::Palette;
 use super::sessions::{Held, SessionLine};

@@ -5,14 +5,14 @@ use super::dialog::Dialog;
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lists::{List, arrange};
-use super::moves::{
+use super::navigation::{
     FEW, go_back, move_cursor, next_list, next_queue, open_selected, page_height, reverse_list, select_row,
     show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze, toggle_slow_motion,
 };
 use super::outcome::{Item, Outcome};
 use super::palette::Palette;
 use super::time::step_in_time;
-use super::{App, JobsView, Msg, QueueState, Screen, operate};
+use super::{App, JobsView, Msg, QueueState, Screen, start_operation};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::{Level, Phase};
 use crate::model::{ActionEvent, Embedded, Ending, Event, Fault, Guide, Intent, JobAction, Now, Operation};
@@ -227,7 +227,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
             let Some(Dialog::Job(view)) = app.dialog.take() else { return None };
             let facts = view.detail.as_ref().and_then(|d| d.found.value()).and_then(Option::as_ref);
             let state = facts.and_then(|f| f.row.state);
-            return operate::on_job(app, action, view.queue, view.id, state, now);
+            return start_operation::on_job(app, action, view.queue, view.id, state, now);
         }
         Outcome::Run(item) => {
             app.dialog = None;
@@ -278,9 +278,9 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::NextList => next_list(app),
         Action::Open => return open_selected(app, now),
         Action::Payload => return open_selected_job(app, true, now),
-        Action::Job(action) => return operate::on_selected(app, action, now),
-        Action::ReleaseExpired => return operate::on_all(app, JobAction::Release, now),
-        Action::RetryAll => return operate::on_all(app, JobAction::Retry, now),
+        Action::Job(action) => return start_operation::on_selected(app, action, now),
+        Action::ReleaseExpired => return start_operation::on_all(app, JobAction::Release, now),
+        Action::RetryAll => return start_operation::on_all(app, JobAction::Retry, now),
         Action::Filter => app.typing = true,
         Action::Sort => sort_list(app, now),
         Action::Reverse => reverse_list(app, now),
@@ -314,17 +314,17 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             let is_well = app.problems(now).is_empty() && !app.queue().is_some_and(fires);
             if let Some(at) = app.world().queues.iter().position(fires).filter(|_| is_well) {
                 let name = app.world().queues[at].name.clone();
-                super::moves::show_queue(app, at);
+                super::navigation::show_queue(app, at);
                 notice(app, format!("switched to queue {name}, which has an alert"), now);
             }
             app.dialog = Some(Dialog::Alerts { at: first_alert(app) });
         }
         Action::Play(play) => return Some(Intent::Play(play)),
         Action::Worker => return toggle_worker(app, now),
-        Action::CancelQuery => operate::on_session(app, Ending::Cancel, now),
-        Action::Terminate => operate::on_session(app, Ending::Terminate, now),
-        Action::Wake => return operate::on_queue(app, now),
-        Action::Pause => return operate::on_type(app, now),
+        Action::CancelQuery => start_operation::on_session(app, Ending::Cancel, now),
+        Action::Terminate => start_operation::on_session(app, Ending::Terminate, now),
+        Action::Wake => return start_operation::on_queue(app, now),
+        Action::Pause => return start_operation::on_type(app, now),
         Action::SlowMotion => toggle_slow_motion(app, now),
     }
     None
@@ -376,7 +376,7 @@ fn run_item(app: &mut App, item: Item, now: Now) -> Option<Intent> {
     match item {
         Item::Action(action) => return on_action_key(app, action, now),
         Item::Theme(at) => set_theme(app, at, now),
-        Item::Queue(at) => super::moves::show_queue(app, at),
+        Item::Queue(at) => super::navigation::show_queue(app, at),
         Item::LeasesOf(worker) => show_leases_of(app, worker),
         Item::Job(id) => {
             let queue = app.queue()?.name.clone();

@@ -8,7 +8,7 @@ use super::rows::{
     scroll,
 };
 use crate::config::keys::Action;
-use crate::diagnosis::why::{explain, history};
+use crate::diagnosis::why_job_waits::{explain, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState, Percentiles, ScanReason, WorkerRow};
 use crate::text::{age, bytes_count, count, millis, percent};
 use crate::tui::paint::Piece;

@@ -4,7 +4,7 @@ use super::lease::worker_state;
 use super::rows::{Rows, field, key_hints, plain_text, push_field, push_wrapped};
 use crate::model::{JobMatch, Operation, Preview, Which};
 use crate::text::{count, counted};
-use crate::tui::state::operation::{Phase, Popup};
+use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
 
 /// At most `room` rows. If that is short, the facts or the statement are cut, but never the question.

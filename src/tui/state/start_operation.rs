@@ -2,7 +2,7 @@
 
 use super::dialog::Dialog;
 use super::lists::List;
-use super::operation::Popup;
+use super::operation_popup::Popup;
 use super::sessions::Held;
 use super::{App, Screen, notice, refuse};
 use crate::model::{
