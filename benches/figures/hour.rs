@@ -87,7 +87,7 @@ fn second(load: &str, t: u64) -> Vec<Event> {
     }
     if t.is_multiple_of(600) {
         let message = "terminating connection due to administrator command".to_owned();
-        let loss = Loss { sqlstate: Some("57P01".into()), message };
+        let loss = ErrorDetails { sqlstate: Some("57P01".into()), message };
         out.push(Event::Listen(Listen::Down { loss, up_ms: 600_000 }));
         let phases = Phases { connected_ms: 12, listening_ms: 20 };
         out.push(Event::Listen(Listen::Up {

@@ -53,5 +53,5 @@ async fn check_queues(connect: &Connect, args: &CheckArgs) -> Result<(Level, Str
     }
     let watched = Watched::new(connect, setup).await?;
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
-    Ok(check(&watched.samples, &watched.boards, &ranges))
+    Ok(check(&watched.samples, &watched.tracker, &ranges))
 }

@@ -14,7 +14,7 @@ use super::signals::QuitSignals;
 use super::{Failure, Outcome, block_on, print, print_err, runtime, settings};
 use crate::config::{self, Settings};
 use crate::demo::{Demo, DemoOptions, Options};
-use crate::diagnosis::Boards;
+use crate::diagnosis::Tracker;
 use crate::export;
 use crate::model::{Fault, Guide, Lesson, Moments};
 use crate::sampler::{self, Feed, Sampler};
@@ -187,12 +187,12 @@ async fn sample_for(demo: &Demo, time: Duration) -> Result<String, Failure> {
     let mut sampler = Sampler::connect(sampler::Setup::new(demo.conninfo().clone())).await?;
     let end = tokio::time::Instant::now() + time;
     let settings = Settings::default();
-    let mut boards = Boards::new(settings.thresholds, settings.worker.fallback.as_secs_f64());
+    let mut tracker = Tracker::new(settings.thresholds, settings.worker.fallback.as_secs_f64());
     loop {
         let samples = sampler.sample().await?;
-        samples.iter().for_each(|sample| drop(boards.observe(sample, None)));
+        samples.iter().for_each(|sample| drop(tracker.observe(sample, None)));
         if tokio::time::Instant::now() >= end {
-            return Ok(format!("{:#}\n", export::status(sampler.server(), &samples, &boards)));
+            return Ok(format!("{:#}\n", export::status(sampler.server(), &samples, &tracker)));
         }
         let left = end - tokio::time::Instant::now();
         tokio::select! {

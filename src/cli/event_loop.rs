@@ -318,7 +318,7 @@ impl Session {
     }
 
     fn now(&mut self) -> Now {
-        self.source.now(&mut self.app)
+        self.source.advance_to_now(&mut self.app)
     }
 
     /// Waits until the first connection succeeds or fails, without drawing anything. `false`: somebody ends the program.

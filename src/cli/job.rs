@@ -76,10 +76,10 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
 async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {
     let setup = sampler_setup(connect, None)?;
     let settings = setup.conninfo.settings().to_vec();
-    let Watched { samples, boards, mut slow, .. } = Watched::new(connect, setup).await?;
+    let Watched { samples, tracker, mut slow, .. } = Watched::new(connect, setup).await?;
     let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for sample in &samples {
-        let facts = boards.facts(sample);
+        let facts = tracker.facts(sample);
         let detail = match slow.find_job(&sample.queue, wanted, with_payload).await {
             Ok(detail) => detail,
             Err(e) => {

@@ -283,7 +283,7 @@ async fn find_queue_with_jobs(
             match queue.find_id(session, id).await {
                 Ok(Some(_)) => found.push(queue.clone()),
                 Ok(None) => {}
-                Err(e) => trouble = Some(format!("job {shown}: {}", e.loss())),
+                Err(e) => trouble = Some(format!("job {shown}: {}", e.details())),
             }
         }
         let why = match (found.as_slice(), trouble) {

@@ -45,7 +45,7 @@ impl Source {
     }
 
     /// The current time. In a replay it's that of the recording, and `app` gets all events up to then.
-    pub(super) fn now(&mut self, app: &mut App) -> Now {
+    pub(super) fn advance_to_now(&mut self, app: &mut App) -> Now {
         match self {
             Self::Live(live) => {
                 // Whole milliseconds, as in a recording, so that a replay shows the same screens.
@@ -57,7 +57,7 @@ impl Source {
         }
     }
 
-    /// Waits for the next event. `None` means that one of the recording is due, which [`Source::now`] adds. Cancel-safe.
+    /// Waits for the next event. `None` means that one of the recording is due, which [`Source::advance_to_now`] adds. Cancel-safe.
     pub(super) async fn next(&self) -> Option<Event> {
         match self {
             Self::Live(live) => Some(live.feed.next().await),

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use tokio::try_join;
 
 use super::{Connect, Failure, Outcome, print_to_reader, sampler_setup, settings};
-use crate::diagnosis::Boards;
+use crate::diagnosis::Tracker;
 use crate::export;
 use crate::model::{Sample, Wake};
 use crate::postgres::{Error, ListenConfig, ListenState, Listener};
@@ -49,13 +49,13 @@ pub(super) struct Watched {
     wakes: broadcast::Receiver<Wake>,
     last_sample: Instant,
     pub(super) samples: Vec<Sample>,
-    pub(super) boards: Boards,
+    pub(super) tracker: Tracker,
 }
 
 impl Watched {
     pub(super) async fn new(connect: &Connect, setup: Setup) -> Result<Self, Failure> {
         let fallback_s = settings::load(connect)?.settings.worker.fallback.as_secs_f64();
-        let boards = Boards::new(setup.thresholds, fallback_s);
+        let tracker = Tracker::new(setup.thresholds, fallback_s);
         let mut slow = SlowSampler::new(setup.clone());
         let conninfo = setup.conninfo.clone();
         let backlogs = async { Ok(slow.pass().await.unwrap_or_default()) };
@@ -76,10 +76,10 @@ impl Watched {
             wakes,
             last_sample,
             samples: Vec::new(),
-            boards,
+            tracker,
         };
         watched.sample().await?;
-        backlogs.into_iter().for_each(|backlog| watched.boards.set_backlog(backlog));
+        backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
         for _ in 0..2 {
             sleep(BETWEEN_SAMPLES).await;
             watched.sample().await?;
@@ -101,7 +101,7 @@ impl Watched {
             let count = |heard: &HashMap<String, u64>| {
                 queue.channels().filter_map(|c| heard.get(c)).sum::<u64>() as f64 / seconds
             };
-            drop(self.boards.observe(sample, heard.as_ref().map(count)));
+            drop(self.tracker.observe(sample, heard.as_ref().map(count)));
         }
         Ok(())
     }
@@ -130,13 +130,13 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
     let mut watched = Watched::new(connect, setup).await?;
     let mut last_backlog = Instant::now();
     loop {
-        let (server, samples, boards) = (watched.sampler.server(), &watched.samples, &watched.boards);
+        let (server, samples, tracker) = (watched.sampler.server(), &watched.samples, &watched.tracker);
         let text = if args.json {
             // With --watch, one object per line is easier to read for programs.
-            let value = export::status(server, samples, boards);
+            let value = export::status(server, samples, tracker);
             if args.watch { value.to_string() } else { format!("{value:#}") }
         } else {
-            export::status_text(server, samples, boards)
+            export::status_text(server, samples, tracker)
         };
         if !print_to_reader(&format!("{}\n", text.trim_end()))? || !args.watch {
             return Ok(());
@@ -147,7 +147,7 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
         if last_backlog.elapsed() >= backlog_interval {
             // If this fails, the older figures stay, with their time.
             let backlogs = watched.slow.pass().await.unwrap_or_default();
-            backlogs.into_iter().for_each(|backlog| watched.boards.set_backlog(backlog));
+            backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
             last_backlog = Instant::now();
         }
     }

@@ -259,7 +259,7 @@ impl Worker {
                 }
                 result => return result,
             };
-            if sampler::pause(&mut backoff, error.loss(), self.sink.as_ref(), &mut stopped).await {
+            if sampler::pause(&mut backoff, error.details(), self.sink.as_ref(), &mut stopped).await {
                 return Ok(Summary::default());
             }
         }

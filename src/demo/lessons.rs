@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::workers::Workers;
 use super::{Demo, DemoError};
-use crate::model::{Event, Expected, Guide, Lesson, Moment, Moments, ScanReason, Step, Who};
+use crate::model::{Event, Expected, Guide, Lesson, Moments, ScanReason, Step, TimedStep, Who};
 use crate::postgres::{Purpose, Session};
 use crate::queue::{self, MomentReader};
 
@@ -158,7 +158,7 @@ impl Stage<'_> {
     /// Notes something that the lesson is about to do. This computer's clock is the server's.
     fn act(&mut self, who: Who, step: Step) {
         self.acted = (Instant::now(), Utc::now());
-        let moments = vec![Moment { at: self.acted.1, step }];
+        let moments = vec![TimedStep { at: self.acted.1, step }];
         let moments = Moments { queue: "jobs".to_owned(), who, moments };
         self.demo.tell(Event::Moments(moments.clone()));
         self.steps.push(moments);

@@ -8,7 +8,7 @@ use chrono::{TimeDelta, Utc};
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::DemoError;
-use crate::model::{Event, Moment, Moments, Sink, Step, Who};
+use crate::model::{Event, Moments, Sink, Step, TimedStep, Who};
 use crate::postgres::{Backoff, Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{NewJob, Queue, enqueue_one_by_one};
@@ -186,7 +186,7 @@ pub(super) async fn produce(
 /// The step of a producer that is about to commit jobs. This computer's clock is the server's.
 fn committed(jobs: &[NewJob], muted: bool) -> Event {
     let step = Step::Committed { jobs: jobs.len() as u64, wakeups: u64::from(!muted) };
-    let moments = vec![Moment { at: Utc::now(), step }];
+    let moments = vec![TimedStep { at: Utc::now(), step }];
     Event::Moments(Moments { queue: "jobs".to_owned(), who: Who::Producer, moments })
 }
 

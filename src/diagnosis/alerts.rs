@@ -87,7 +87,7 @@ impl State {
 /// States of the alerts of one queue.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Board {
+pub struct QueueAlerts {
     /// In the order of [`FINDINGS`]. Missing ones at the end are ok.
     states: Vec<State>,
     last: Option<DateTime<Utc>>,
@@ -104,7 +104,7 @@ pub struct Change {
     pub figure: String,
 }
 
-impl Board {
+impl QueueAlerts {
     /// Updates the states with the next sample. Returns the alerts that fired or ended.
     pub fn observe(&mut self, facts: Facts<'_>) -> Vec<Change> {
         let at = facts.sample.taken_at;

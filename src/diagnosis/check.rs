@@ -7,7 +7,7 @@ use super::figures::{FIGURES, Figure, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::{FINDINGS, is_server_wide};
 use super::range::Range;
-use super::tracker::Boards;
+use super::tracker::Tracker;
 use crate::model::{Quality, Sample, Trouble};
 use crate::text::without_secrets;
 
@@ -54,16 +54,16 @@ impl Problems {
 
 /// The plugin's line, and the worst level of all queues. Findings come from the same table as the dashboard's. Those that
 /// compare a figure with a limit are replaced by the ranges of that figure.
-pub fn check(samples: &[Sample], boards: &Boards, ranges: &Ranges) -> (Level, String) {
+pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, String) {
     if samples.is_empty() {
         return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
     }
     let (mut problems, mut data) = (Problems::default(), Vec::new());
     for (at, sample) in samples.iter().enumerate() {
-        check_findings(sample, at == 0, boards, &mut problems);
+        check_findings(sample, at == 0, tracker, &mut problems);
         for figure in FIGURES {
             let known = problems.all.len();
-            data.push(check_figure(sample, figure, boards, ranges, &mut problems));
+            data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
             if at > 0 && figure.is_server_wide() {
                 problems.all.truncate(known);
             }
@@ -80,8 +80,8 @@ pub fn check(samples: &[Sample], boards: &Boards, ranges: &Ranges) -> (Level, St
     (worst, format!("{} | {}", line(worst, &text), data.join(" ")))
 }
 
-fn check_findings(sample: &Sample, is_first: bool, boards: &Boards, problems: &mut Problems) {
-    let facts = boards.facts(sample);
+fn check_findings(sample: &Sample, is_first: bool, tracker: &Tracker, problems: &mut Problems) {
+    let facts = tracker.facts(sample);
     let is_new = |f: &&Finding| f.figure.is_none() && (is_first || !is_server_wide(f));
     for finding in FINDINGS.iter().filter(is_new) {
         let judged = finding.judge(facts);
@@ -105,12 +105,12 @@ fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged) -> Stri
 fn check_figure(
     sample: &Sample,
     figure: &Figure,
-    boards: &Boards,
+    tracker: &Tracker,
     ranges: &Ranges,
     problems: &mut Problems,
 ) -> String {
     let of = |list: &[(String, Range)]| list.iter().rev().find(|(n, _)| n == figure.name).map(|(_, r)| *r);
-    let facts = boards.facts(sample);
+    let facts = tracker.facts(sample);
     let (warning, critical) = (figure.limits)(facts.limits);
     let (own_warning, own_critical) = (of(&ranges.warning), of(&ranges.critical));
     // With the default limits, a finding says more than the number.
@@ -139,7 +139,9 @@ fn check_figure(
                 problems.add_unknown(name.clone(), "counting stopped before the limit");
             }
         }
-        (None, Some(why)) if !matches!(why, Trouble::NotHere(_)) && (warning, critical) != (None, None) => {
+        (None, Some(why))
+            if !matches!(why, Trouble::NotApplicable(_)) && (warning, critical) != (None, None) =>
+        {
             problems.add_unknown(name.clone(), &why.to_string());
         }
         _ => {}
@@ -193,7 +195,7 @@ mod tests {
     use chrono::DateTime;
 
     fn checked(s: Sample, ranges: &Ranges) -> (Level, String) {
-        check(&[s], &Boards::new(Thresholds::default(), 30.0), ranges)
+        check(&[s], &Tracker::new(Thresholds::default(), 30.0), ranges)
     }
 
     #[test]
@@ -234,7 +236,7 @@ mod tests {
         assert!(line.starts_with("PGWAKE UNKNOWN - jobs oldest_ready_job_age timed out | "), "{line}");
         assert!(line.contains("'jobs oldest_ready_job_age'=U;60;600;0;"), "{line}");
         assert_eq!(
-            check(&[], &Boards::new(Thresholds::default(), 30.0), &Ranges::default()).0.exit_code(),
+            check(&[], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default()).0.exit_code(),
             3
         );
     }

@@ -130,7 +130,7 @@ impl<'a> Facts<'a> {
 
     /// Whether this is another library's queue, whose workers don't report to pgwake.
     pub(super) fn reports_no_workers(&self) -> bool {
-        matches!(self.sample.workers.trouble(), Some(Trouble::NotHere(_)))
+        matches!(self.sample.workers.trouble(), Some(Trouble::NotApplicable(_)))
     }
 
     /// Leases that run, without those of workers that are known to be gone.

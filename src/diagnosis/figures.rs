@@ -2,7 +2,7 @@
 
 use super::Range;
 use crate::config::Thresholds;
-use crate::model::{Reading, Sample, words};
+use crate::model::{Reading, Sample, text_enum};
 
 pub struct Figure {
     /// In options and performance data.
@@ -16,7 +16,7 @@ pub struct Figure {
     pub limits: fn(&Thresholds) -> (Option<Range>, Option<Range>),
 }
 
-words! {
+text_enum! {
     symbol:
     /// With its symbol in performance data.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]

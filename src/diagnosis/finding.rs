@@ -1,10 +1,10 @@
 //! A finding: one reason why work isn't getting done.
 
 use super::facts::Facts;
-use crate::model::{Reading, Trouble, words};
+use crate::model::{Reading, Trouble, text_enum};
 use crate::text::counted;
 
-words! {
+text_enum! {
     word:
     /// How serious something is. Unknown is never ok.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -181,7 +181,7 @@ impl Judged {
     /// For a reading without a current value. An old value says nothing about now.
     pub(super) fn unread<T>(reading: &Reading<T>) -> Self {
         match reading.trouble() {
-            Some(Trouble::NotHere(why)) => Self::not_applicable(why),
+            Some(Trouble::NotApplicable(why)) => Self::not_applicable(why),
             Some(why) => Self::unknown(why.to_string()),
             None => Self::unknown("not read yet"),
         }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::alerts::Board;
+use super::alerts::QueueAlerts;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::series::{Curve, Series};
-use crate::model::{LinkState, Loss, Quality, Trouble};
+use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
 use crate::text::{age, clean, counted, rate};
 
 /// The forecast when the queue will be empty uses averages over this time.
@@ -22,7 +22,7 @@ const WAITS: f64 = 3.0;
 pub struct Evidence<'a> {
     /// `None` before the first sample.
     pub facts: Option<Facts<'a>>,
-    pub board: &'a Board,
+    pub alerts: &'a QueueAlerts,
     pub series: &'a Series,
     pub link: &'a LinkState,
     /// Monotonic time now.
@@ -57,7 +57,7 @@ pub fn diagnose(e: &Evidence<'_>) -> Diagnosis {
         let headline = if *e.link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
         return answer("connecting", Level::Unknown, headline, "nothing is known yet");
     };
-    let mut found = worst_finding(facts, e.board).unwrap_or_else(|| flow(facts, e));
+    let mut found = worst_finding(facts, e.alerts).unwrap_or_else(|| flow(facts, e));
     let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
     let paused = match names.as_slice() {
         [] => return found,
@@ -76,7 +76,12 @@ pub fn diagnose(e: &Evidence<'_>) -> Diagnosis {
     found
 }
 
-fn disconnected(e: &Evidence<'_>, loss: &Loss, since: Duration, retry_at: Option<Duration>) -> Diagnosis {
+fn disconnected(
+    e: &Evidence<'_>,
+    loss: &ErrorDetails,
+    since: Duration,
+    retry_at: Option<Duration>,
+) -> Diagnosis {
     let next = match retry_at {
         Some(at) if at > e.mono => {
             format!("next attempt in {:.0}s · ", (at - e.mono).as_secs_f64().ceil())
@@ -93,8 +98,8 @@ fn disconnected(e: &Evidence<'_>, loss: &Loss, since: Duration, retry_at: Option
 
 /// Critical ones come first. Within a level, problems that exist now come before alerts that still fire although their value may
 /// be good again. Alerts that can't be judged now come last of all.
-pub fn problems(facts: Facts<'_>, board: &Board) -> Vec<(&'static Finding, Judged)> {
-    let judged = board.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
+pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
+    let judged = alerts.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
     let mut found: Vec<_> = judged
         .filter(|(_, phase, judged)| judged.verdict == Verdict::Bad || phase.is_firing())
         .map(|(finding, _, judged)| (finding, judged))
@@ -105,8 +110,8 @@ pub fn problems(facts: Facts<'_>, board: &Board) -> Vec<(&'static Finding, Judge
     found
 }
 
-fn worst_finding(facts: Facts<'_>, board: &Board) -> Option<Diagnosis> {
-    let found = problems(facts, board);
+fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
+    let found = problems(facts, alerts);
     let (finding, judged) = found.first()?;
     // After a switchover, the problem of the old primary is over.
     if let Some(why) = judged.verdict.gap().filter(|why| *why != Trouble::ONLY_PRIMARY) {

@@ -13,9 +13,9 @@ pub mod series;
 mod tracker;
 pub mod why_job_waits;
 
-pub use alerts::{Board, Change, Phase, State};
+pub use alerts::{Change, Phase, QueueAlerts, State};
 pub use facts::Facts;
 pub use finding::{Finding, Judged, Level, Verdict};
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 pub use range::Range;
-pub use tracker::Boards;
+pub use tracker::Tracker;

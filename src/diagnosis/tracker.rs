@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use super::alerts::{Board, Change, State};
+use super::alerts::{Change, QueueAlerts, State};
 use super::facts::Facts;
 use super::finding::Finding;
 use super::headline::{Diagnosis, Evidence, diagnose};
@@ -13,14 +13,14 @@ use crate::model::{Backlog, LinkState, Sample};
 
 /// Alerts, rates and backlogs of several queues since the first sample.
 #[derive(Clone, Debug, Default)]
-pub struct Boards {
+pub struct Tracker {
     limits: Thresholds,
     fallback_s: f64,
-    queues: HashMap<String, (Board, Series)>,
+    queues: HashMap<String, (QueueAlerts, Series)>,
     backlogs: HashMap<String, Backlog>,
 }
 
-impl Boards {
+impl Tracker {
     /// `fallback_s` is the fallback interval of the workers, in seconds.
     pub fn new(limits: Thresholds, fallback_s: f64) -> Self {
         Self { limits, fallback_s, queues: HashMap::new(), backlogs: HashMap::new() }
@@ -31,9 +31,9 @@ impl Boards {
     pub fn observe(&mut self, sample: &Sample, heard: Option<f64>) -> Vec<Change> {
         let queue = self.queues.entry(sample.queue.clone()).or_default();
         queue.1.push(sample, heard, since_1970(sample));
-        let mut board = std::mem::take(&mut queue.0);
-        let changes = board.observe(self.facts(sample));
-        self.queues.entry(sample.queue.clone()).or_default().0 = board;
+        let mut alerts = std::mem::take(&mut queue.0);
+        let changes = alerts.observe(self.facts(sample));
+        self.queues.entry(sample.queue.clone()).or_default().0 = alerts;
         changes
     }
 
@@ -55,15 +55,15 @@ impl Boards {
     }
 
     pub fn alerts(&self, queue: &str) -> impl Iterator<Item = (&'static Finding, State)> + '_ {
-        self.queues.get(queue).into_iter().flat_map(|(board, _)| board.all())
+        self.queues.get(queue).into_iter().flat_map(|(alerts, _)| alerts.all())
     }
 
     pub fn diagnose(&self, sample: &Sample) -> Diagnosis {
-        let none = (Board::default(), Series::default());
-        let (board, series) = self.queues.get(&sample.queue).unwrap_or(&none);
+        let none = (QueueAlerts::default(), Series::default());
+        let (alerts, series) = self.queues.get(&sample.queue).unwrap_or(&none);
         let link = LinkState::Up;
         let facts = Some(self.facts(sample));
-        diagnose(&Evidence { facts, board, series, link: &link, mono: since_1970(sample) })
+        diagnose(&Evidence { facts, alerts, series, link: &link, mono: since_1970(sample) })
     }
 }
 

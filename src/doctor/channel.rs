@@ -52,7 +52,7 @@ pub(super) async fn test_wakeup(
         Check::warn("pooler", "in transaction mode: LISTEN doesn't work through it")
             .advice("give workers and the dashboard the server's own address with --listen")
     } else {
-        Check::pass("pooler", if session.is_shared() { "in session mode" } else { "none" })
+        Check::pass("pooler", if session.is_behind_pooler() { "in session mode" } else { "none" })
     });
     let long = probe.others.into_iter().filter_map(|wake| event_text(&Event::Wake(wake)));
     let advice = "workers read the table, so send only 'ready'";

@@ -48,7 +48,7 @@ pub fn describe_connection(conninfo: &Conninfo) -> Vec<Check> {
 }
 
 pub(super) async fn encryption(session: &Session, conninfo: &Conninfo) -> Result<Check, Error> {
-    if session.is_shared() {
+    if session.is_behind_pooler() {
         return Ok(Check::unknown(
             "encryption",
             "can't be checked: the server only sees the pooler's connection",

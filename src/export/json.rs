@@ -3,11 +3,11 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::diagnosis::{Boards, Facts, Finding, Phase, State};
+use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
 use crate::model::{Backlog, Lease, Reading, Sample, ScanReason, Server, WorkerRow};
 
-/// One object with the server and its queues. Figures that are read less often are null until they're known. `boards` has observed all samples so far: an alert can't fire before its condition has lasted long enough.
-pub fn status(server: &Server, samples: &[Sample], boards: &Boards) -> Value {
+/// One object with the server and its queues. Figures that are read less often are null until they're known. `tracker` has observed all samples so far: an alert can't fire before its condition has lasted long enough.
+pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
     json!({
         "server": {
             "address": server.address,
@@ -17,14 +17,14 @@ pub fn status(server: &Server, samples: &[Sample], boards: &Boards) -> Value {
         },
         "queues": samples
             .iter()
-            .map(|s| queue(server, s, boards))
+            .map(|s| queue(server, s, tracker))
             .collect::<Vec<_>>(),
     })
 }
 
-fn queue(server: &Server, s: &Sample, boards: &Boards) -> Value {
-    let facts = boards.facts(s);
-    let found = boards.diagnose(s);
+fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
+    let facts = tracker.facts(s);
+    let found = tracker.diagnose(s);
     let full_in = s.vitals.queue_usage.current().and_then(|u| s.evidence.full_in(*u));
     let properties = server.queues.iter().find(|q| q.name == s.queue);
     let workers = s.workers.map(|rows| rows.iter().filter(|w| w.is_alive(s.taken_at)).count());
@@ -58,7 +58,7 @@ fn queue(server: &Server, s: &Sample, boards: &Boards) -> Value {
         "workers_alive": reading(&workers),
         "workers": s.workers.value().map(|rows| rows.iter().map(|w| worker(w, s)).collect::<Vec<_>>()),
         "holders": s.holders.value(),
-        "alerts": boards.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
+        "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },
     });
     if let (Value::Object(out), Value::Object(more)) = (&mut out, evidence(s, facts.backlog)) {
@@ -190,10 +190,10 @@ mod tests {
         let mut s = Sample::empty("jobs", at);
         s.vitals.queue_usage = Reading::exact(0.2, at);
         s.vitals.oldest_ready = Reading::exact(Some(75.0), at);
-        let mut boards = Boards::new(crate::config::Thresholds::default(), 30.0);
-        boards.observe(&s, None);
+        let mut tracker = Tracker::new(crate::config::Thresholds::default(), 30.0);
+        tracker.observe(&s, None);
         let all: Vec<Value> =
-            boards.alerts("jobs").map(|(a, state)| alert_json(a, state, boards.facts(&s))).collect();
+            tracker.alerts("jobs").map(|(a, state)| alert_json(a, state, tracker.facts(&s))).collect();
         let of = |name: &str| all.iter().find(|a| a["name"] == name).unwrap();
         for (name, state) in [
             ("queue-usage", "pending"),

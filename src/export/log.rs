@@ -180,7 +180,7 @@ pub fn found_text(queue: &str, reason: ScanReason, jobs: u64, scans: u64) -> Str
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Loss, Note};
+    use crate::model::{ErrorDetails, Note};
 
     fn claim(jobs: u64) -> Event {
         let outcome = if jobs > 0 { ClaimOutcome::Got } else { ClaimOutcome::Empty };
@@ -207,7 +207,7 @@ mod tests {
     fn a_problem_that_lasts_is_logged_once_a_minute() {
         let (mut log, began) = (Log::default(), Instant::now());
         let lines = [0, 1, 59, 60, 61].map(|s| {
-            let loss = Loss { sqlstate: None, message: "Connection refused".into() };
+            let loss = ErrorDetails { sqlstate: None, message: "Connection refused".into() };
             let retry = Event::Listen(Listen::Retry { attempt: 1, after_ms: 500 + s, loss });
             let note = Event::Note(Note { warn: true, text: "jobs: no".into() });
             let now = began + Duration::from_secs(s);

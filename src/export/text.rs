@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use crate::diagnosis::series::Curve;
-use crate::diagnosis::{Boards, FINDINGS, Facts, Verdict, is_server_wide};
+use crate::diagnosis::{FINDINGS, Facts, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server};
 use crate::text::{age, ago, attempts, count, fit, fit_middle, pad_left, percent, rate};
 
@@ -23,7 +23,7 @@ fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
     }
 }
 
-pub fn status(server: &Server, samples: &[Sample], boards: &Boards) -> String {
+pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String {
     let mut out = String::new();
     let role = server.role.word();
     let behind = samples.first().and_then(|s| s.evidence.behind.current());
@@ -34,11 +34,11 @@ pub fn status(server: &Server, samples: &[Sample], boards: &Boards) -> String {
         let seconds = |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "none".to_owned(), age));
         let share =
             |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "no attempts".to_owned(), percent));
-        let found = boards.diagnose(s);
+        let found = tracker.diagnose(s);
         let _ = writeln!(out, "\n{}: {}", s.queue, found.headline.to_uppercase());
         let _ = writeln!(out, "  {}", found.detail);
         let _ = writeln!(out, "  at {}", s.taken_at.format("%Y-%m-%d %H:%M:%S UTC"));
-        let flow = |r: &Reading<f64>, of| figure(r, |r| rate(boards.rate(s, of).unwrap_or(*r)));
+        let flow = |r: &Reading<f64>, of| figure(r, |r| rate(tracker.rate(s, of).unwrap_or(*r)));
         let alive = s.workers.map(|w| w.iter().filter(|w| w.is_alive(s.taken_at)).count());
         let rows = [
             ("ready", n(&s.counts.ready), "oldest ready", seconds(&s.vitals.oldest_ready)),
@@ -62,7 +62,7 @@ pub fn status(server: &Server, samples: &[Sample], boards: &Boards) -> String {
         for (a, av, b, bv) in rows {
             let _ = writeln!(out, "  {} {}  {} {bv}", fit(a, 13), fit(&av, 22), fit(b, 13));
         }
-        list_findings(&mut out, boards.facts(s), at == 0);
+        list_findings(&mut out, tracker.facts(s), at == 0);
     }
     out
 }

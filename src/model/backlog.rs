@@ -3,10 +3,10 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::text_enum::words;
-use super::{Inconsistent, LockedRows, NotifyTrigger, Percentiles, Pin, Reading};
+use super::text_enum::text_enum;
+use super::{Inconsistent, LockedRows, NotifyTrigger, Percentiles, Reading, VacuumBlocker};
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
@@ -107,7 +107,7 @@ pub struct Backlog {
     pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
     /// Causes of dead rows or old WAL that the server can't remove, oldest first.
-    pub pins: Reading<Vec<Pin>>,
+    pub pins: Reading<Vec<VacuumBlocker>>,
     pub inconsistent: Reading<Inconsistent>,
     pub triggers: Reading<Vec<NotifyTrigger>>,
     pub pass_ms: f64,

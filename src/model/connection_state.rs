@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::Loss;
+use super::ErrorDetails;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub enum LinkState {
@@ -12,7 +12,7 @@ pub enum LinkState {
     Connecting,
     Up,
     Down {
-        loss: Loss,
+        loss: ErrorDetails,
         since: Duration,
         retry_at: Option<Duration>,
     },
@@ -26,7 +26,7 @@ pub enum ListenState {
         since: Duration,
     },
     Down {
-        loss: Loss,
+        loss: ErrorDetails,
         since: Duration,
     },
     /// LISTEN went to another backend, so wake-ups never arrive.

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::text_enum::words;
+use super::text_enum::text_enum;
 
-words! {
+text_enum! {
     word:
     /// Result of a check, best first.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

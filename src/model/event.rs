@@ -10,13 +10,13 @@ use super::{
 
 /// Why a session ended or couldn't start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Loss {
+pub struct ErrorDetails {
     pub sqlstate: Option<String>,
     /// One line, cleaned.
     pub message: String,
 }
 
-impl std::fmt::Display for Loss {
+impl std::fmt::Display for ErrorDetails {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.sqlstate {
             Some(code) if code == "55P03" => {
@@ -31,12 +31,12 @@ impl std::fmt::Display for Loss {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Link {
     Up(Box<Server>),
-    Down(Loss),
+    Down(ErrorDetails),
     /// Connecting failed. The next attempt follows after `after_ms`.
     Retry {
         attempt: u32,
         after_ms: u64,
-        loss: Loss,
+        loss: ErrorDetails,
     },
 }
 
@@ -59,14 +59,14 @@ pub enum Listen {
         again: bool,
     },
     Down {
-        loss: Loss,
+        loss: ErrorDetails,
         up_ms: u64,
     },
     /// Connecting failed. The next attempt follows after `after_ms`.
     Retry {
         attempt: u32,
         after_ms: u64,
-        loss: Loss,
+        loss: ErrorDetails,
     },
     /// LISTEN has no effect, because it went to another backend: there is a pooler without session mode. Only fallback
     /// scans find jobs.
@@ -131,7 +131,7 @@ pub enum WorkerEvent {
     },
     ClaimFailed {
         queue: String,
-        loss: Loss,
+        loss: ErrorDetails,
     },
     /// A job couldn't be finished or renewed, because the worker no longer had the lease.
     Lost {
@@ -154,7 +154,7 @@ pub enum WorkerEvent {
     },
     PruneFailed {
         queue: String,
-        loss: Loss,
+        loss: ErrorDetails,
     },
     Budget {
         state: BudgetState,

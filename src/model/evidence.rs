@@ -138,7 +138,7 @@ pub struct Evidence {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OldSnapshot {
-    pub pin: Pin,
+    pub pin: VacuumBlocker,
     /// Time that the server took to read the first jobs.
     pub read_ms: f64,
 }
@@ -154,7 +154,7 @@ impl Evidence {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PinKind {
+pub enum VacuumBlockerKind {
     #[default]
     Session,
     Prepared,
@@ -165,8 +165,8 @@ pub enum PinKind {
 /// Something that keeps the server from removing dead rows or old WAL.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Pin {
-    pub kind: PinKind,
+pub struct VacuumBlocker {
+    pub kind: VacuumBlockerKind,
     pub pid: Option<i32>,
     /// Name of the prepared transaction or slot. For sessions and standbys, the application_name.
     pub name: String,
@@ -178,13 +178,13 @@ pub struct Pin {
     pub retained: Option<u64>,
 }
 
-impl Pin {
+impl VacuumBlocker {
     pub fn who(&self) -> String {
         match self.kind {
-            PinKind::Session => locker_name(self.pid, None, &self.name),
-            PinKind::Prepared => locker_name(None, Some(&self.name), ""),
-            PinKind::Slot => format!("replication slot {}", self.name),
-            PinKind::Standby => format!("standby {}", self.name),
+            VacuumBlockerKind::Session => locker_name(self.pid, None, &self.name),
+            VacuumBlockerKind::Prepared => locker_name(None, Some(&self.name), ""),
+            VacuumBlockerKind::Slot => format!("replication slot {}", self.name),
+            VacuumBlockerKind::Standby => format!("standby {}", self.name),
         }
     }
 }

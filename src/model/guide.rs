@@ -4,9 +4,9 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::Fault;
-use super::text_enum::words;
+use super::text_enum::text_enum;
 
-words! {
+text_enum! {
     name:
     /// Shows one property of LISTEN and NOTIFY.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

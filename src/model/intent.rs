@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, JobQuery, Lesson, Operation, Preview, words};
+use super::{Fault, JobQuery, Lesson, Operation, Preview, text_enum};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Intent {
@@ -62,7 +62,7 @@ pub enum Play {
     End,
 }
 
-words! {
+text_enum! {
     title:
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
     pub enum Screen {

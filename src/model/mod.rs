@@ -38,7 +38,7 @@ pub use sample::*;
 pub use server::*;
 pub use session::*;
 pub use step::*;
-pub(crate) use text_enum::words;
+pub(crate) use text_enum::text_enum;
 pub use worker::*;
 
 use std::time::Duration;

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::text_enum::words;
+use super::text_enum::text_enum;
 use super::{JobState, Session};
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "kebab-case")]
@@ -69,7 +69,7 @@ impl JobAction {
     }
 }
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
     pub enum Ending {

@@ -5,9 +5,9 @@ use std::fmt;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::text_enum::words;
+use super::text_enum::text_enum;
 
-words! {
+text_enum! {
     mark:
     /// With the mark that stands before a value.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +35,8 @@ pub enum Trouble {
     /// The table or schema doesn't exist (42P01, 3F000 …).
     Missing,
     /// The value makes no sense on this server or profile, with the reason.
-    NotHere(String),
+    #[serde(rename = "not_here")]
+    NotApplicable(String),
     Disconnected,
     /// Any other error.
     Failed {
@@ -46,7 +47,7 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// The reason of [`Trouble::NotHere`] on a standby.
+    /// The reason of [`Trouble::NotApplicable`] on a standby.
     pub const ONLY_PRIMARY: &str = "only the primary knows";
 
     pub fn hidden_rows() -> Self {
@@ -62,7 +63,7 @@ impl fmt::Display for Trouble {
             Self::TimedOut => f.write_str("timed out"),
             Self::Locked => f.write_str("locked"),
             Self::Missing => f.write_str("missing"),
-            Self::NotHere(why) => f.write_str(why),
+            Self::NotApplicable(why) => f.write_str(why),
             Self::Disconnected => f.write_str("disconnected"),
             Self::Failed { sqlstate: Some(code), text } => write!(f, "{code} {text}"),
             Self::Failed { sqlstate: None, text } => f.write_str(text),

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::text_enum::words;
+use super::text_enum::text_enum;
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]

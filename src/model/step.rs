@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::ScanReason;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Moment {
+pub struct TimedStep {
     /// By the server's clock.
     #[serde(with = "chrono::serde::ts_microseconds")]
     pub at: DateTime<Utc>,
@@ -62,5 +62,5 @@ pub enum Who {
 pub struct Moments {
     pub queue: String,
     pub who: Who,
-    pub moments: Vec<Moment>,
+    pub moments: Vec<TimedStep>,
 }

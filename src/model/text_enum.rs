@@ -2,7 +2,7 @@
 
 /// Defines an enum with a constant `ALL`, a method that returns the text of a variant, and `from_word`, which finds the
 /// variant with a text. The first word is the name of the method.
-macro_rules! words {
+macro_rules! text_enum {
     ($word:ident: $(#[$about:meta])* pub enum $name:ident { $($(#[$doc:meta])* $variant:ident = $text:literal,)* }) => {
         $(#[$about])*
         pub enum $name { $($(#[$doc])* $variant,)* }
@@ -21,4 +21,4 @@ macro_rules! words {
     };
 }
 
-pub(crate) use words;
+pub(crate) use text_enum;

@@ -3,9 +3,9 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::text_enum::words;
+use super::text_enum::text_enum;
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
@@ -138,7 +138,7 @@ pub struct Percentiles {
     pub p99: Option<f64>,
 }
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]

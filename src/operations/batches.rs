@@ -56,7 +56,7 @@ pub(super) async fn change_all(
                 }
                 // A job that moves to another partition right now has only changed.
                 if !e.is_retryable() {
-                    tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), e.loss().to_string())));
+                    tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), e.details().to_string())));
                 }
             }
         }
@@ -116,7 +116,7 @@ impl Tally {
             } else {
                 "then it failed"
             };
-            parts.push(format!("{what}: {}", e.loss()));
+            parts.push(format!("{what}: {}", e.details()));
         }
         parts.join(", ")
     }

@@ -19,7 +19,7 @@ impl Operator {
     ) -> Result<Preview, QueueError> {
         let (session, queue) = self.open_queue(name).await?;
         if let Some(why) = queue.action_refusal(action) {
-            return Err(Error::NotHere(format!("can't do that here: {why}")).into());
+            return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
         let operation = Operation::Jobs { queue: name.to_owned(), action, which: which.clone() };
         let mut preview = Preview::new(operation, "", queue.effect(action));
@@ -61,13 +61,13 @@ impl Operator {
         let nothing = |why: &str| format!("nothing was changed: {why}");
         let mut text = match (which, &tally) {
             (_, Tally { done: 0, trouble: Some(e), .. }) => {
-                format!("{}: {}", e.outcome("changed"), e.loss())
+                format!("{}: {}", e.outcome("changed"), e.details())
             }
             (Which::Job(id), Tally { done: 0, failed, refused, .. }) => match failed.first() {
                 Some((_, why)) => nothing(why),
                 None => match why_unchanged(session, queue, id, preview, *refused > 0).await {
                     Ok(why) => nothing(&why),
-                    Err(e) => nothing(&e.loss().to_string()),
+                    Err(e) => nothing(&e.details().to_string()),
                 },
             },
             (Which::Job(id), _) => format!("job {} {}", clean(id), action.done()),
@@ -92,7 +92,7 @@ async fn preview_job(
     id: &str,
 ) -> Result<(), Error> {
     // The version comes first: if the job changes before it's read, nothing will happen to it.
-    preview.jobs.extend(queue.shown(session, id).await?);
+    preview.jobs.extend(queue.find_to_change(session, id).await?);
     let facts = queue.job(session, id, false).await?;
     let now = queue::server_now(session).await?;
     preview.target = format!("job {}", clean(id));
@@ -216,7 +216,7 @@ async fn why_unchanged(
     if refused {
         return Ok("its library doesn't allow it yet".to_owned());
     }
-    let (now, facts) = (queue.shown(session, id).await?, queue.job(session, id, false).await?);
+    let (now, facts) = (queue.find_to_change(session, id).await?, queue.job(session, id, false).await?);
     Ok(match (now, facts) {
         (Some(now), Some(_)) if preview.jobs.contains(&now) => {
             "another session has locked the job".to_owned()

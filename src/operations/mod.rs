@@ -147,7 +147,7 @@ impl Operator {
     async fn open_queue(&mut self, name: &str) -> Result<(&Session, &Queue), QueueError> {
         let profiles = self.profiles.clone();
         self.open_session().await?;
-        let missing = || Error::NotHere(format!("this database has no queue {}", clean(name)));
+        let missing = || Error::NotApplicable(format!("this database has no queue {}", clean(name)));
         let (session, queues) = self.open.as_mut().ok_or_else(missing)?;
         session.forget_approvals();
         if queues.is_none() {
@@ -171,7 +171,7 @@ impl Operator {
 
     pub async fn open_session(&mut self) -> Result<&Session, QueueError> {
         if let Some(why) = &self.read_only {
-            return Err(Error::NotHere(format!("actions are off: {why}")).into());
+            return Err(Error::NotApplicable(format!("actions are off: {why}")).into());
         }
         let open = match self.open.take() {
             Some(open) if can_write(&open.0).await => open,

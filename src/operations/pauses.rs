@@ -19,7 +19,7 @@ impl Operator {
         let (session, queue) = self.open_queue(name).await?;
         let Some(table) = queue.pauses_table() else {
             let why = "can't do that here: only queues in the schema pgwake can be paused, after pgwake migrate, and those of some libraries";
-            return Err(Error::NotHere(why.to_owned()).into());
+            return Err(Error::NotApplicable(why.to_owned()).into());
         };
         let names_queues = queue.pauses_named_queues();
         session.ensure_trusted(Used::Written(table)).await?;
@@ -37,7 +37,7 @@ impl Operator {
         let operation = Operation::Pause { queue: name.to_owned(), job_type: job_type.to_owned(), on };
         let mut preview = Preview::new(operation, target, effect);
         let is_same = |pause: &&Pause| pause.job_type == clean(job_type) || !on && job_type.is_empty();
-        let wrong = |why: &str| Err(Error::NotHere(why.to_owned()).into());
+        let wrong = |why: &str| Err(Error::NotApplicable(why.to_owned()).into());
         preview.refusal = match (on, pauses.iter().find(is_same)) {
             _ if names_queues && job_type.is_empty() => return wrong("name one of its queues"),
             (true, Some(_)) => Some("already paused".to_owned()),

@@ -64,7 +64,7 @@ impl Operator {
             Ok(Some(true)) => (true, "the server sent the signal".to_owned()),
             Ok(Some(false)) => (false, "the server couldn't send the signal".to_owned()),
             Ok(None) => (false, "nothing was done: the session or its transaction has ended".to_owned()),
-            Err(e) => (false, e.loss().to_string()),
+            Err(e) => (false, e.details().to_string()),
         };
         Ok((ok, format!("{} pid {}: {answer}", how.word(), seen.pid)))
     }

@@ -7,7 +7,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::{FromSql, Type};
 
 use super::conninfo::Conninfo;
-use crate::model::{Loss, Trouble};
+use crate::model::{ErrorDetails, Trouble};
 use crate::text::clean;
 
 /// SQLSTATEs that pgwake handles in a special way. Manual: "PostgreSQL Error Codes".
@@ -45,7 +45,7 @@ pub enum Error {
     #[error("cannot connect to {address}: {loss}{hint}")]
     Connect {
         address: String,
-        loss: Loss,
+        loss: ErrorDetails,
         /// Advice that begins with "; ", or nothing.
         hint: String,
         needs_password: bool,
@@ -55,13 +55,13 @@ pub enum Error {
     Tls(String),
     /// The server refused a statement, or the session ended.
     #[error("{0}")]
-    Statement(Loss),
+    Statement(ErrorDetails),
     /// A column has an unexpected type or value.
     #[error("{0}")]
     Value(String),
     /// The question makes no sense for this queue or server, so nothing was sent.
     #[error("{0}")]
-    NotHere(String),
+    NotApplicable(String),
     /// Reading the table could run its owner's code with the rights of a powerful role, so nothing was run.
     #[error("{0}")]
     Untrusted(#[source] UntrustedOwner),
@@ -74,10 +74,10 @@ pub enum Error {
 }
 
 impl Error {
-    pub fn loss(&self) -> Loss {
+    pub fn details(&self) -> ErrorDetails {
         match self {
             Self::Connect { loss, .. } | Self::Statement(loss) => loss.clone(),
-            other => Loss { sqlstate: None, message: other.to_string() },
+            other => ErrorDetails { sqlstate: None, message: other.to_string() },
         }
     }
 
@@ -85,8 +85,8 @@ impl Error {
         match self {
             Self::Statement(loss) => trouble_of(loss),
             Self::Deadline(_) => Trouble::TimedOut,
-            Self::NotHere(why) => Trouble::NotHere(why.clone()),
-            Self::Untrusted(owner) => Trouble::NotHere(owner.to_string()),
+            Self::NotApplicable(why) => Trouble::NotApplicable(why.clone()),
+            Self::Untrusted(owner) => Trouble::NotApplicable(owner.to_string()),
             other => Trouble::Failed { sqlstate: None, text: other.to_string() },
         }
     }
@@ -107,7 +107,7 @@ impl Error {
                 // idle-in-transaction timeout.
                 Some(code) => code.starts_with("08") || code.starts_with("57P0") || code == "25P03",
             },
-            Self::Value(_) | Self::NotHere(_) | Self::Untrusted(_) => false,
+            Self::Value(_) | Self::NotApplicable(_) | Self::Untrusted(_) => false,
             _ => true,
         }
     }
@@ -193,15 +193,15 @@ impl Fields for Row {
 
 impl From<tokio_postgres::Error> for Error {
     fn from(e: tokio_postgres::Error) -> Self {
-        Self::Statement(loss_of(&e))
+        Self::Statement(error_details(&e))
     }
 }
 
 /// SQLSTATE and message of a driver error. The message is cleaned, because the server quotes data in it. Neither the
 /// server nor the driver puts a password into it.
-pub fn loss_of(e: &tokio_postgres::Error) -> Loss {
+pub fn error_details(e: &tokio_postgres::Error) -> ErrorDetails {
     if let Some(db) = e.as_db_error() {
-        return Loss { sqlstate: Some(db.code().code().to_owned()), message: clean(db.message()) };
+        return ErrorDetails { sqlstate: Some(db.code().code().to_owned()), message: clean(db.message()) };
     }
     let mut message = e.to_string();
     let mut source = e.source();
@@ -213,10 +213,10 @@ pub fn loss_of(e: &tokio_postgres::Error) -> Loss {
         }
         source = inner.source();
     }
-    Loss { sqlstate: None, message: clean(&message) }
+    ErrorDetails { sqlstate: None, message: clean(&message) }
 }
 
-fn trouble_of(loss: &Loss) -> Trouble {
+fn trouble_of(loss: &ErrorDetails) -> Trouble {
     match loss.sqlstate.as_deref() {
         Some(sqlstate::INSUFFICIENT_PRIVILEGE) => Trouble::NoPrivilege,
         Some(sqlstate::QUERY_CANCELED) => Trouble::TimedOut,
@@ -233,7 +233,7 @@ fn trouble_of(loss: &Loss) -> Trouble {
 }
 
 /// Advice about a failed connection. It begins with "; ", or is empty.
-pub(super) fn connect_hint(loss: &Loss, conninfo: &Conninfo) -> String {
+pub(super) fn connect_hint(loss: &ErrorDetails, conninfo: &Conninfo) -> String {
     let hint = match (loss.sqlstate.as_deref(), loss.message.as_str()) {
         (Some(sqlstate::INVALID_PASSWORD), _) => match conninfo.pass_file() {
             Some(file) => return clean(&format!("; correct the password in {}", file.display())),
@@ -300,7 +300,7 @@ mod tests {
     use super::*;
 
     fn statement(code: Option<&str>) -> Error {
-        Error::Statement(Loss { sqlstate: code.map(str::to_owned), message: "m".into() })
+        Error::Statement(ErrorDetails { sqlstate: code.map(str::to_owned), message: "m".into() })
     }
 
     #[test]

@@ -19,7 +19,7 @@ use super::inbox::Inbox;
 use super::probe::{describe_difference, share_a_backend};
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
-use crate::model::{Event, Listen, Loss, Phases, Sink, Wake};
+use crate::model::{ErrorDetails, Event, Listen, Phases, Sink, Wake};
 use crate::text::{channel_problem, clean, quote_ident};
 
 #[derive(Clone, Debug)]
@@ -59,7 +59,7 @@ pub enum ListenState {
         /// Time it took to listen, since `lost_at` or since the start.
         phases: Phases,
     },
-    Down(Loss),
+    Down(ErrorDetails),
     /// Listening doesn't work here, or no channel is configured. Jobs are found by polling only.
     Off,
 }
@@ -183,7 +183,7 @@ async fn run(
                 let _ = timeout(pause, is_paused.wait_for(|paused| *paused)).await;
             }
             Err(error) => {
-                let (loss, pause) = (error.loss(), backoff.next_pause());
+                let (loss, pause) = (error.details(), backoff.next_pause());
                 let (attempt, after_ms) = (backoff.attempts(), millis(pause));
                 if generation > 0 || attempt == 1 {
                     state.send_replace(ListenState::Down(loss.clone()));
@@ -216,7 +216,7 @@ async fn open_session(
     let connected_ms = millis(since.elapsed());
     // if there's no room for a second session, the heartbeat will find the pooler
     let place = config.conninfo.for_listening();
-    if (check_for_pooler || session.is_shared())
+    if (check_for_pooler || session.is_behind_pooler())
         && let Ok(Ok(other)) =
             timeout(SECOND_SESSION_LIMIT, Session::connect(place, Purpose::Command)).await
         && share_a_backend(&session, &other).await?
@@ -232,7 +232,7 @@ async fn open_session(
     {
         return Ok(Opened::Deaf(format!("--listen leads to {why}")));
     }
-    if session.is_shared() {
+    if session.is_behind_pooler() {
         // probably a pooler in session mode: the backend is ours while the session lasts
         session.batch(&format!("select {DISABLE_IDLE_TIMEOUT}"), config.deadline).await?;
     }
@@ -288,7 +288,7 @@ async fn listen_until_lost(
     mut is_read_only: Option<bool>,
     sink: &dyn Sink,
     wakes: &broadcast::Sender<Wake>,
-) -> (Loss, bool) {
+) -> (ErrorDetails, bool) {
     let heartbeat = async {
         loop {
             sleep(config.heartbeat).await;
@@ -299,7 +299,7 @@ async fn listen_until_lost(
                     let message = format!("heartbeat unanswered for {:.0} s", after.as_secs_f64());
                     return (lost(message), false);
                 }
-                Err(e) => return (e.loss(), false),
+                Err(e) => return (e.details(), false),
             }
         }
     };
@@ -323,8 +323,8 @@ fn forward_wake_ups(inbox: &Inbox, sink: &dyn Sink, wakes: &broadcast::Sender<Wa
     }
 }
 
-fn lost(message: impl Into<String>) -> Loss {
-    Loss { sqlstate: None, message: message.into() }
+fn lost(message: impl Into<String>) -> ErrorDetails {
+    ErrorDetails { sqlstate: None, message: message.into() }
 }
 
 fn millis(d: Duration) -> u64 {

@@ -19,7 +19,7 @@ pub use conninfo::{
     ChannelBinding, Conninfo, ConninfoError, Endpoint, Host, Options, Roots, Secret, Setting, Source,
     SslMode, TargetSessionAttrs, Tls, TlsVersion, TrustedOwners,
 };
-pub use error::{Error, Fields, UntrustedOwner, loss_of, raw_text, sqlstate};
+pub use error::{Error, Fields, UntrustedOwner, error_details, raw_text, sqlstate};
 pub use listen::{ListenConfig, ListenState, Listener};
 pub use prepared::{Arg, TextRow};
 pub use probe::{WakeUpTest, test_wake_up};

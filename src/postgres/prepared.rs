@@ -133,7 +133,7 @@ impl Session {
         let name = known.unwrap_or_else(unique_name);
         let prepare = if is_new { prepare(&name, sql, args) } else { String::new() };
         // The statements of one message are one transaction.
-        let (local, execute) = (self.bounds.set_local(), execute("execute", &name, args));
+        let (local, execute) = (self.settings.set_local(), execute("execute", &name, args));
         let message = format!("{local}{settings}{prepare}{execute}");
         match self.query_simple(&message).await {
             Ok(rows) => {
@@ -205,7 +205,7 @@ impl Session {
     ) -> Result<Vec<TextRow>, Error> {
         let name = unique_name();
         let (prepare, execute) = (prepare(&name, sql, args), execute(command, &name, args));
-        let message = format!("begin; {}{settings}{prepare}{execute}", self.bounds.set_local());
+        let message = format!("begin; {}{settings}{prepare}{execute}", self.settings.set_local());
         // a failed transaction accepts nothing before its end, so COMMIT comes first
         let end = format!("commit; deallocate {name}");
         let (rows, ended) = join!(biased; self.query_simple(&message), self.query_simple(&end));

@@ -16,15 +16,15 @@ use tokio_postgres::{AsyncMessage, Client, Row, Statement};
 
 use super::connect::{self, Messages, Started};
 use super::conninfo::{Conninfo, TrustedOwners};
-use super::error::{Error, Fields, connect_hint, loss_of, sqlstate};
+use super::error::{Error, Fields, connect_hint, error_details, sqlstate};
 use super::inbox::Inbox;
 use super::prepared::Prepared;
-use super::session_settings::{BACKEND_INFO, Bounds, DISABLE_IDLE_TIMEOUT, SETTINGS};
+use super::session_settings::{BACKEND_INFO, DISABLE_IDLE_TIMEOUT, SETTINGS, SessionSettings};
 use super::trust::{self, OwnerCheck, guard_failure};
-use crate::model::{Loss, words};
+use crate::model::{ErrorDetails, text_enum};
 use crate::text::quote_literal;
 
-words! {
+text_enum! {
     suffix:
     /// Purpose of a session, shown in its application_name.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,13 +43,13 @@ words! {
 pub struct Session {
     pub(super) client: Client,
     pub(super) prepared: Box<Prepared>,
-    pub(super) bounds: Box<Bounds>,
+    pub(super) settings: Box<SessionSettings>,
     /// Only for a powerful role.
     pub(super) owner_check: Option<Box<OwnerCheck>>,
     pub(super) pid: i32,
     pub(super) inbox: Arc<Inbox>,
     place: String,
-    ended: watch::Receiver<Option<Loss>>,
+    ended: watch::Receiver<Option<ErrorDetails>>,
     lock_timeouts: AtomicU32,
     /// By their SQL, after [`Session::plan_once`].
     plans: Option<Mutex<HashMap<String, Statement>>>,
@@ -72,7 +72,7 @@ impl Session {
         let mut session = Self {
             client,
             prepared: Box::default(),
-            bounds: Box::default(),
+            settings: Box::default(),
             owner_check: None,
             pid: 0,
             inbox,
@@ -83,7 +83,7 @@ impl Session {
             _on_drop: on_drop,
         };
         session.prepare(purpose, conninfo.trusted.clone()).await.map_err(|e| {
-            let (address, loss) = (conninfo.address(), e.loss());
+            let (address, loss) = (conninfo.address(), e.details());
             Error::Connect { address, hint: connect_hint(&loss, conninfo), loss, needs_password: false }
         })?;
         Ok(session)
@@ -113,7 +113,7 @@ impl Session {
     async fn prepare(&mut self, purpose: Purpose, trusted: TrustedOwners) -> Result<(), Error> {
         let row = self.query_one(BACKEND_INFO, &[]).await?;
         self.pid = row.get(0);
-        self.bounds.shared = row.get(1);
+        self.settings.shared = row.get(1);
         // Built-in names come first, because trusted triggers use them without a schema.
         let own = row.field::<Option<String>>(2)?.filter(|path| !path.is_empty());
         let usual_path: Vec<String> = [Some("pg_catalog".to_owned()), own].into_iter().flatten().collect();
@@ -121,7 +121,7 @@ impl Session {
         let mut all = SETTINGS.to_vec();
         all.push(("pgwake.usual_path", &usual_path));
         match purpose {
-            Purpose::Stats if self.is_shared() => all.push(("transaction_read_only", "on")),
+            Purpose::Stats if self.is_behind_pooler() => all.push(("transaction_read_only", "on")),
             Purpose::Stats => all.push(("default_transaction_read_only", "on")),
             // A person waits for the answer, so report a locked row soon. The server cancels a statement before pgwake stops waiting
             // for it (10 s).
@@ -136,7 +136,7 @@ impl Session {
             ]),
             _ => {}
         }
-        let idle_timeout = if self.is_shared() { "null::text" } else { DISABLE_IDLE_TIMEOUT };
+        let idle_timeout = if self.is_behind_pooler() { "null::text" } else { DISABLE_IDLE_TIMEOUT };
         let sql = format!("select {idle_timeout}, {}", trust::IS_POWERFUL);
         let (set, row) = join!(biased; self.set(&all), self.query_one(&sql, &[]));
         set?;
@@ -156,12 +156,12 @@ impl Session {
     }
 
     /// Receives the reason when the session ends.
-    pub fn ended(&self) -> watch::Receiver<Option<Loss>> {
+    pub fn ended(&self) -> watch::Receiver<Option<ErrorDetails>> {
         self.ended.clone()
     }
 
     /// Doesn't keep the session open.
-    pub fn wait_ended(&self) -> impl Future<Output = Loss> + use<> {
+    pub fn wait_ended(&self) -> impl Future<Output = ErrorDetails> + use<> {
         let mut ended = self.ended.clone();
         async move {
             let loss = ended.wait_for(Option::is_some).await.ok().and_then(|loss| loss.clone());
@@ -177,7 +177,7 @@ impl Session {
         let run = async {
             // The plan comes first, because the statement must follow `begin` at once.
             let plan = self.plan(sql, params).await?;
-            let rows = if self.is_shared() || !begin.is_empty() {
+            let rows = if self.is_behind_pooler() || !begin.is_empty() {
                 self.run_in_transaction(&begin, sql, plan.as_ref(), params).await
             } else {
                 self.send(sql, plan.as_ref(), params).await
@@ -200,7 +200,7 @@ impl Session {
     /// Plans each statement only once from now on. That's for a session that runs the same few again and again. Behind a
     /// pooler, nothing changes.
     pub async fn plan_once(&mut self) -> Result<(), Error> {
-        if !self.is_shared() {
+        if !self.is_behind_pooler() {
             self.set(&[("plan_cache_mode", "force_generic_plan")]).await?;
             self.plans = Some(Mutex::default());
         }
@@ -245,7 +245,7 @@ impl Session {
         mut take: impl FnMut(&Row) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let begin = format!("begin; {}{}", self.bounds.set_local(), self.approve(sql, &types).await?);
+        let begin = format!("begin; {}{}", self.settings.set_local(), self.approve(sql, &types).await?);
         let params = params.iter().map(|(value, of)| (*value, of.clone()));
         let late = |_| Error::Deadline(max_pause);
         let read = async {
@@ -268,7 +268,10 @@ impl Session {
     pub async fn query_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
         let rows = self.query(sql, params).await?;
         rows.into_iter().next().ok_or_else(|| {
-            Error::Statement(Loss { sqlstate: Some("02000".into()), message: "no row came back".into() })
+            Error::Statement(ErrorDetails {
+                sqlstate: Some("02000".into()),
+                message: "no row came back".into(),
+            })
         })
     }
 
@@ -300,8 +303,8 @@ impl Session {
     }
 }
 
-fn connection_closed() -> Loss {
-    Loss { sqlstate: None, message: "the server closed the connection".to_owned() }
+fn connection_closed() -> ErrorDetails {
+    ErrorDetails { sqlstate: None, message: "the server closed the connection".to_owned() }
 }
 
 /// Longest time that pgwake waits for a statement. Most limits on the server are shorter.
@@ -312,7 +315,7 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
 async fn read_until_ended(
     mut stream: Messages,
-    ended: watch::Sender<Option<Loss>>,
+    ended: watch::Sender<Option<ErrorDetails>>,
     inbox: Option<Arc<Inbox>>,
     dropped: oneshot::Receiver<()>,
 ) {
@@ -326,7 +329,7 @@ async fn read_until_ended(
     let _ = ended.send(Some(loss.unwrap_or_else(connection_closed)));
 }
 
-async fn read_messages(stream: &mut Messages, inbox: Option<&Inbox>) -> Option<Loss> {
+async fn read_messages(stream: &mut Messages, inbox: Option<&Inbox>) -> Option<ErrorDetails> {
     while let Some(message) = stream.next().await {
         match message {
             Ok(AsyncMessage::Notification(n)) => {
@@ -338,7 +341,7 @@ async fn read_messages(stream: &mut Messages, inbox: Option<&Inbox>) -> Option<L
                 log::debug!("server notice {}: {}", n.code().code(), n.message());
             }
             Ok(_) => {}
-            Err(e) => return Some(loss_of(&e)),
+            Err(e) => return Some(error_details(&e)),
         }
     }
     None

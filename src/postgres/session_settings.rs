@@ -53,12 +53,12 @@ pub(super) fn is_option_refused(sqlstate: Option<&str>, text: &str) -> bool {
 
 /// Settings of one session, and whether it shares its backend.
 #[derive(Debug, Default)]
-pub(super) struct Bounds {
+pub(super) struct SessionSettings {
     pub(super) shared: bool,
     local: Mutex<Vec<(String, String)>>,
 }
 
-impl Bounds {
+impl SessionSettings {
     /// `SET LOCAL` for each setting if the backend is shared, otherwise nothing.
     pub(super) fn set_local(&self) -> String {
         if !self.shared {
@@ -76,16 +76,16 @@ pub(super) fn as_sql<'a>(set: &str, settings: impl Iterator<Item = (&'a str, &'a
 
 impl Session {
     /// Whether there is a pooler between pgwake and the server, in any mode.
-    pub fn is_shared(&self) -> bool {
-        self.bounds.shared
+    pub fn is_behind_pooler(&self) -> bool {
+        self.settings.shared
     }
 
     /// Sets each name to its value, both written as SQL, for this session only.
     pub async fn set(&self, settings: &[(&str, &str)]) -> Result<(), Error> {
-        if !self.bounds.shared {
+        if !self.settings.shared {
             return self.batch(&as_sql("set", settings.iter().copied()), Duration::from_secs(10)).await;
         }
-        let mut local = self.bounds.local.lock();
+        let mut local = self.settings.local.lock();
         for (name, value) in settings {
             local.retain(|(known, _)| known != name);
             local.push(((*name).to_owned(), (*value).to_owned()));
@@ -93,15 +93,15 @@ impl Session {
         Ok(())
     }
 
-    /// Runs `begin` and a statement in one transaction and one round trip, and leaves nothing behind on the backend.
+    /// Runs `setup_sql` and a statement in one transaction and one round trip, and leaves nothing behind on the backend.
     pub(super) async fn run_in_transaction(
         &self,
-        begin: &str,
+        setup_sql: &str,
         sql: &str,
         plan: Option<&Statement>,
         params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
-        let begin = format!("begin; {}{begin}", self.bounds.set_local());
+        let begin = format!("begin; {}{setup_sql}", self.settings.set_local());
         let (begun, rows, ended) = tokio::join!(
             biased;
             self.client.batch_execute(&begin),

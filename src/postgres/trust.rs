@@ -16,7 +16,7 @@ use super::conninfo::TrustedOwners;
 use super::error::{Error, sqlstate};
 use super::prepared::{TextRow, in_parentheses, unique_name};
 use super::{DEADLINE, Session};
-use crate::model::Loss;
+use crate::model::ErrorDetails;
 use crate::postgres::error::UntrustedOwner;
 use crate::text::{clean, qualified, quote_literal};
 
@@ -234,7 +234,7 @@ impl Session {
         }
         let name = unique_name();
         let parse = format!("prepare {name}{} as {sql}; deallocate {name}", in_parentheses(types));
-        let read = format!("{}{parse}; {LOCKED_RELATIONS}", self.bounds.set_local());
+        let read = format!("{}{parse}; {LOCKED_RELATIONS}", self.settings.set_local());
         let locked = self.query_simple(&read).await?;
         if locked.len() > 1000 {
             return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
@@ -340,7 +340,7 @@ impl Session {
             rows.iter().enumerate().map(|(nr, row)| format!("({nr}, {row})")).collect();
         let sql = format!(
             "{}{TRUSTED}, asked(nr, is_written, class, id) as materialized (values {}){}",
-            self.bounds.set_local(),
+            self.settings.set_local(),
             asked.join(", "),
             OBJECTS.replace("{triggers}", TRIGGERS),
         );
@@ -376,7 +376,7 @@ impl Session {
     }
 
     async fn identify_database(&self) -> Result<String, Error> {
-        let sql = format!("{}{DATABASE_IDENTITY}", self.bounds.set_local());
+        let sql = format!("{}{DATABASE_IDENTITY}", self.settings.set_local());
         let rows = self.query_simple(&sql).await?;
         Ok(rows.first().and_then(|row| row.cell(0)).unwrap_or_default().to_owned())
     }
@@ -406,7 +406,7 @@ fn name_of(row: &TextRow, schema: usize) -> String {
 
 pub(super) fn refusal(message: impl Into<String>) -> Error {
     let sqlstate = Some(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE.to_owned());
-    Error::Statement(Loss { sqlstate, message: message.into() })
+    Error::Statement(ErrorDetails { sqlstate, message: message.into() })
 }
 
 /// SQL that fails if this relation has changed since this row of [`OBJECTS`] was read.

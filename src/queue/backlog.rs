@@ -122,7 +122,7 @@ impl Queue {
         ];
         let sql = if field.is_some() { &self.inner.sql.search_payloads } else { &self.inner.sql.jobs };
         if sql.is_empty() {
-            return Err(Error::NotHere("this table has no payload".to_owned()));
+            return Err(Error::NotApplicable("this table has no payload".to_owned()));
         }
         session.query(sql, used_params(sql, &params)).await?.iter().map(job_row).collect()
     }

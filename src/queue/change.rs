@@ -78,9 +78,9 @@ impl Queue {
     }
 
     /// Finds one job for [`Queue::change`].
-    pub async fn shown(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
-        let rows = session.query(&self.inner.sql.shown, &[(&id, Type::TEXT)]).await?;
-        rows.first().map(shown).transpose()
+    pub async fn find_to_change(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
+        let rows = session.query(&self.inner.sql.find_to_change, &[(&id, Type::TEXT)]).await?;
+        rows.first().map(read_shown_job).transpose()
     }
 
     /// Finds the jobs for an action that match, among the first `limit` in its state. `true`: there are more than that.
@@ -104,7 +104,7 @@ impl Queue {
         let (mut jobs, mut more) = (Vec::new(), false);
         for row in session.query(sql, used_params(sql, &params)).await? {
             if row.field(3)? {
-                jobs.push(shown(&row)?);
+                jobs.push(read_shown_job(&row)?);
             }
             more |= row.field::<bool>(4)?;
         }
@@ -143,7 +143,7 @@ impl Queue {
     }
 }
 
-fn shown(row: &tokio_postgres::Row) -> Result<ShownJob, Error> {
+fn read_shown_job(row: &tokio_postgres::Row) -> Result<ShownJob, Error> {
     let id = row.text(0)?.as_deref().map(shown_id).unwrap_or_default();
     Ok(ShownJob { id, place: row.field(1)?, version: row.field(2)? })
 }

@@ -39,7 +39,7 @@ fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
         "jobs" | "search_payloads" => {
             &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")]
         }
-        "job" | "job_with_payload" | "shown" => &ONE,
+        "job" | "job_with_payload" | "find_to_change" => &ONE,
         "release" | "retry" | "give_up" | "run_now" => &[
             ("text[]", "array['(0,1)']"),
             ("text[]", "array['1 1']"),

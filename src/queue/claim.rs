@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
 use super::Queue;
-use crate::model::{Loss, ScanReason};
+use crate::model::{ErrorDetails, ScanReason};
 use crate::postgres::{Arg, Error, Fields, Param, Session, random_u64};
 
 /// A claimed job, as the handler gets it.
@@ -58,7 +58,7 @@ pub struct Claim {
     pub last_due: Mark,
     /// Jobs that can't be claimed because the server rejects the change, for example by a constraint or a trigger. Later
     /// claims skip them for a while.
-    pub refused: Vec<(String, Loss)>,
+    pub refused: Vec<(String, ErrorDetails)>,
     /// Time that the server worked on the statement, without network and commit.
     pub took: Duration,
 }

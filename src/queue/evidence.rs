@@ -39,7 +39,7 @@ impl Queue {
     pub async fn locked_rows(&self, session: &Session, limit: i64) -> Result<LockedRows, Error> {
         let sql = &self.inner.sql.locked_rows;
         if sql.is_empty() {
-            return Err(Error::NotHere(
+            return Err(Error::NotApplicable(
                 "this library keeps its ready jobs in more than one table".to_owned(),
             ));
         }
@@ -49,7 +49,7 @@ impl Queue {
 
     pub async fn inconsistent(&self, session: &Session, cap: i64) -> Result<Inconsistent, Error> {
         if self.profile().library.is_some() {
-            return Err(Error::NotHere("not checked in another library's table".to_owned()));
+            return Err(Error::NotApplicable("not checked in another library's table".to_owned()));
         }
         let rows = session.query(&self.inner.sql.inconsistent, &[(&(cap + 1), Type::INT8)]).await?;
         let at = |i: usize| rows.first().map_or(Ok(0), |r| r.field::<i64>(i));

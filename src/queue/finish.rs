@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use super::Queue;
-use crate::model::Loss;
+use crate::model::ErrorDetails;
 use crate::postgres::{Arg, Error, Session, sqlstate};
 use crate::text::clean_block;
 
@@ -38,7 +38,7 @@ pub struct Finished {
     /// Unchanged, because another session has the row locked. Try again.
     pub busy: Vec<String>,
     /// Unchanged, because the server rejects this row (a constraint or a trigger).
-    pub refused: Vec<(String, Loss)>,
+    pub refused: Vec<(String, ErrorDetails)>,
 }
 
 impl Finished {

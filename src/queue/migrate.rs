@@ -123,14 +123,14 @@ pub async fn schema_version(session: &Session) -> Result<i64, Error> {
 /// Upgrades the schema to the newest version. After an error, the next call continues where this one stopped.
 pub async fn migrate(session: &Session) -> Result<Migrated, Error> {
     // Neither the lock nor the settings would last.
-    if session.is_shared() {
-        return Err(Error::NotHere(
+    if session.is_behind_pooler() {
+        return Err(Error::NotApplicable(
             "this connection goes through a pooler; connect to the server itself".to_owned(),
         ));
     }
     let version = "select current_setting('server_version_num')::int / 10000";
     if session.query_one(version, &[]).await?.field::<i32>(0)?.unsigned_abs() < OLDEST_SERVER {
-        return Err(Error::NotHere(format!(
+        return Err(Error::NotApplicable(format!(
             "the server is too old; pgwake needs PostgreSQL {OLDEST_SERVER} or newer"
         )));
     }

@@ -9,13 +9,13 @@ use futures_util::future::try_join_all;
 
 use super::explain::{AS_MONITOR, flaw, relations, sizes};
 use super::profile::Library;
-use crate::model::{JobState, Trouble, words};
+use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 
 /// Limit in the statements to explain, as for a capped count.
 const LIMIT: &str = "10001";
 
-words! {
+text_enum! {
     key:
     /// A part of the screen whose statement may lack an index, with its key in a profile's `[index]`.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -68,7 +68,10 @@ impl Queue {
     }
 
     fn pauses_sql(&self) -> Result<&PausesSql, Error> {
-        self.inner.pauses.as_ref().ok_or_else(|| Error::NotHere("this queue can't be paused".to_owned()))
+        self.inner
+            .pauses
+            .as_ref()
+            .ok_or_else(|| Error::NotApplicable("this queue can't be paused".to_owned()))
     }
 
     async fn read_pauses(&self, session: &Session) -> Result<Vec<Row>, Error> {
@@ -92,7 +95,7 @@ impl Queue {
     /// Counts at most `cap` jobs.
     pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
         let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
-        let row = rows.first().ok_or_else(|| Error::NotHere("not counted here".to_owned()))?;
+        let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
         let (jobs, oldest, more): (i64, _, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
         Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest })
     }

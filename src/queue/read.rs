@@ -65,7 +65,7 @@ impl Queue {
     pub async fn leases(&self, session: &Session, limit: i64) -> Result<Vec<Lease>, Error> {
         self.ensure_shown(Part::Leases)?;
         if self.inner.sql.leases.is_empty() {
-            return Err(Error::NotHere("this table has no leases".to_owned()));
+            return Err(Error::NotApplicable("this table has no leases".to_owned()));
         }
         let sql = &self.inner.sql.leases;
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
@@ -83,14 +83,14 @@ impl Queue {
                 "select sum(pg_stat_get_tuples_inserted(relid))::int8 from pg_partition_tree($1::text::regclass)",
                 self.profile().relation(),
             ),
-            None => return Err(Error::NotHere("the id has no sequence".to_owned())),
+            None => return Err(Error::NotApplicable("the id has no sequence".to_owned())),
         };
         Ok(first(&session.query(sql, &[(&name, Type::TEXT)]).await?, 0)?.flatten())
     }
 
     /// Fails with the reason why a figure can't be shown.
     pub(super) fn ensure_shown(&self, figure: Part) -> Result<(), Error> {
-        self.inner.missing.why(figure).map_or(Ok(()), |why| Err(Error::NotHere(why.to_owned())))
+        self.inner.missing.why(figure).map_or(Ok(()), |why| Err(Error::NotApplicable(why.to_owned())))
     }
 }
 

@@ -71,7 +71,7 @@ impl Queue {
                         all.last_due = all.last_due.max(claim.last_due);
                         all.jobs.extend(claim.jobs);
                     }
-                    Err(e) if e.is_about_a_row() => all.refused.push((id.clone(), e.loss())),
+                    Err(e) if e.is_about_a_row() => all.refused.push((id.clone(), e.details())),
                     // Don't lose the jobs that were claimed already.
                     Err(e) if !all.jobs.is_empty() && !e.is_session_lost() => return Ok(all),
                     Err(e) => return Err(e),

@@ -14,7 +14,7 @@ pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error>
     // One statement checks and marks, so no job can arrive in between.
     let marked = session.query(&queue.inner.sql.mark_scratch, &[(&relation, Type::TEXT)]).await?;
     if marked.is_empty() {
-        return Err(Error::NotHere(format!(
+        return Err(Error::NotApplicable(format!(
             "queue {} is not empty; only an empty queue can be marked as scratch, because practice handlers mark its \
              jobs as done without doing them",
             queue.name()

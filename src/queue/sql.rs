@@ -73,7 +73,7 @@ macro_rules! statements {
 statements! {
     claim claim_types undo_claim payload earliest earliest_types
     done done_at_once failed defer give_back renew still still_alive remove remove_at_once
-    prune prune_after shown
+    prune prune_after find_to_change
     counts oldest_ready next_scheduled leases locked_rows inconsistent
     enqueue enqueue_quiet causes
     jobs search_payloads job job_with_payload;
@@ -158,9 +158,9 @@ impl Types {
         }
     }
 
-    /// The beginning of a text, for [`crate::postgres::Fields::shown`]. In a SQL_ASCII database it's sent as bytes, because
+    /// The beginning of a text, for [`crate::postgres::Fields::text`]. In a SQL_ASCII database it's sent as bytes, because
     /// a single text that isn't valid UTF-8 would make the whole query fail.
-    pub(super) fn shown(&self, text: &str, characters: u32) -> String {
+    pub(super) fn excerpt(&self, text: &str, characters: u32) -> String {
         let text = format!("left({text}, {characters})");
         if self.is_sql_ascii { format!("convert_to({text}, 'SQL_ASCII')") } else { text }
     }

@@ -8,7 +8,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde_json::Value;
 use tokio_postgres::types::{Json, Type};
 
-use crate::model::{Moment, Moments, Who};
+use crate::model::{Moments, TimedStep, Who};
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::text::{change_strings, clean};
 
@@ -61,7 +61,7 @@ pub async fn write_moments(
     session: &Session,
     worker: &str,
     queue: &str,
-    moments: &[Moment],
+    moments: &[TimedStep],
 ) -> Result<(), Error> {
     let params: [Param<'_>; 3] =
         [(&worker, Type::TEXT), (&queue, Type::TEXT), (&Json(moments), Type::JSONB)];
@@ -95,7 +95,7 @@ impl MomentReader {
             // Another program may have written anything there.
             let Ok(Json(mut steps)) = row.try_get::<_, Json<Value>>(2) else { continue };
             change_strings(&mut steps, &|text| Some(clean(text)));
-            let Ok(mut moments) = serde_json::from_value::<Vec<Moment>>(steps) else { continue };
+            let Ok(mut moments) = serde_json::from_value::<Vec<TimedStep>>(steps) else { continue };
             let last = self.last.entry((queue.clone(), worker.clone())).or_default();
             moments.retain(|m| m.at > *last);
             *last = moments.iter().map(|m| m.at).fold(*last, DateTime::max);

@@ -89,7 +89,7 @@ pub async fn upsert_worker(session: &Session, w: &WorkerRow) -> Result<(), Error
         (&times, Type::FLOAT8_ARRAY),
     ];
     session.query(&upsert_sql(), &params).await?;
-    let backend = (!session.is_shared()).then(|| session.pid());
+    let backend = (!session.is_behind_pooler()).then(|| session.pid());
     let args: [Param<'_>; 4] = [
         (&w.name, Type::TEXT),
         (&w.queue, Type::TEXT),

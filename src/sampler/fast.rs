@@ -14,11 +14,11 @@ use super::low_mark::{Found, LowMark};
 use super::probes::{self, Clock, Connections};
 use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
 use super::standby;
-use super::vacuum_blockers::{CATALOGS_ONLY, find_pins};
+use super::vacuum_blockers::{CATALOGS_ONLY, find_vacuum_blockers};
 use crate::config::{Sampling, Thresholds};
 use crate::model::{
-    Cost, Counts, Evidence, Lease, LockedRows, NotifyLock, Pause, Pin, PinKind, Quality, Reading, Sample,
-    Session as Listed, TableLock, Trouble, Vitals, WorkerRow,
+    Cost, Counts, Evidence, Lease, LockedRows, NotifyLock, Pause, Quality, Reading, Sample,
+    Session as Listed, TableLock, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{self, CappedCounts, Claimable, Part, Queue};
@@ -77,7 +77,7 @@ struct ServerAnswers {
     /// One entry for each queue.
     row_security: Reading<Vec<bool>>,
     /// Asked only if a queue is slow to read, and not in every pass.
-    pins: Option<Reading<Vec<Pin>>>,
+    pins: Option<Reading<Vec<VacuumBlocker>>>,
     /// How long the server worked on the second round trip.
     locks_ms: f64,
 }
@@ -95,7 +95,7 @@ async fn ask_queue(
         async { if check_locks { Some(queue.locked_rows(session, LOCK_CHECK_ROWS).await) } else { None } };
     let workers = async {
         match queue.profile().library_name() {
-            Some(library) => Err(Error::NotHere(format!("not reported by {library}"))),
+            Some(library) => Err(Error::NotApplicable(format!("not reported by {library}"))),
             None => queue::workers(session, queue.name()).await,
         }
     };
@@ -130,7 +130,7 @@ async fn ask_server(
         locks::summarize_locks(session, &relations),
         locks::list_sessions(session, long, lockers, false),
         probes::backends(session),
-        async { if needs_pins { Some(find_pins(session).await) } else { None } },
+        async { if needs_pins { Some(find_vacuum_blockers(session).await) } else { None } },
     );
     let clock = clock?;
     let now = clock.now;
@@ -308,7 +308,7 @@ fn collect_evidence(
         row_security: server.row_security.map(|all| all[at]),
         locked_rows: match locked {
             Some(answer) => reading(answer, now),
-            None => Reading::unknown(Trouble::NotHere(LockedRows::NOT_ASKED.to_owned())),
+            None => Reading::unknown(Trouble::NotApplicable(LockedRows::NOT_ASKED.to_owned())),
         },
         queue_growth: measure_growth(history, &server.usage, now),
         hidden: server.connections.map(|(_, hidden, _)| hidden.clone()),
@@ -329,18 +329,20 @@ fn collect_evidence(
         behind: match clock.behind {
             Some(seconds) => Reading::exact(seconds, now),
             None if clock.in_recovery => {
-                Reading::unknown(Trouble::NotHere("nothing replayed yet".to_owned()))
+                Reading::unknown(Trouble::NotApplicable("nothing replayed yet".to_owned()))
             }
-            None => Reading::unknown(Trouble::NotHere("not a standby".to_owned())),
+            None => Reading::unknown(Trouble::NotApplicable("not a standby".to_owned())),
         },
     }
 }
 
 /// Whoever keeps most dead rows. Short transactions come and go.
-fn oldest_pin(pins: &[Pin]) -> Option<&Pin> {
-    let is_short = |pin: &Pin| pin.kind == PinKind::Session && pin.seconds.is_some_and(|s| s < PIN_LASTS);
+fn oldest_pin(pins: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
+    let is_short = |pin: &VacuumBlocker| {
+        pin.kind == VacuumBlockerKind::Session && pin.seconds.is_some_and(|s| s < PIN_LASTS)
+    };
     let keeps_rows =
-        |pin: &&Pin| pin.xids.is_some() && !pin.about.ends_with(CATALOGS_ONLY) && !is_short(pin);
+        |pin: &&VacuumBlocker| pin.xids.is_some() && !pin.about.ends_with(CATALOGS_ONLY) && !is_short(pin);
     pins.iter().filter(keeps_rows).max_by_key(|pin| pin.xids)
 }
 
@@ -379,7 +381,7 @@ fn read_counts(
             Ok(Some((n, _))) => Reading::exact(n, at),
             Ok(None) => {
                 let why = queue.missing_figures().why(part).unwrap_or("not counted here");
-                Reading::unknown(Trouble::NotHere(why.to_owned()))
+                Reading::unknown(Trouble::NotApplicable(why.to_owned()))
             }
             Err(e) => Reading::unknown(e.trouble()),
         };
@@ -517,20 +519,20 @@ mod tests {
 
     #[test]
     fn whoever_keeps_most_dead_rows_is_named_whatever_it_is() {
-        let pin = |kind, name: &str, xids, seconds| Pin {
+        let pin = |kind, name: &str, xids, seconds| VacuumBlocker {
             kind,
             name: name.to_owned(),
             xids,
             seconds,
-            ..Pin::default()
+            ..VacuumBlocker::default()
         };
         let all = [
-            pin(PinKind::Session, "short", Some(900), Some(0.1)),
-            pin(PinKind::Standby, "standby", Some(800), Some(0.0)),
-            pin(PinKind::Slot, "slot", Some(700), None),
-            pin(PinKind::Prepared, "prepared", Some(600), Some(60.0)),
-            pin(PinKind::Session, "report", Some(500), Some(60.0)),
-            pin(PinKind::Slot, "only keeps WAL", None, None),
+            pin(VacuumBlockerKind::Session, "short", Some(900), Some(0.1)),
+            pin(VacuumBlockerKind::Standby, "standby", Some(800), Some(0.0)),
+            pin(VacuumBlockerKind::Slot, "slot", Some(700), None),
+            pin(VacuumBlockerKind::Prepared, "prepared", Some(600), Some(60.0)),
+            pin(VacuumBlockerKind::Session, "report", Some(500), Some(60.0)),
+            pin(VacuumBlockerKind::Slot, "only keeps WAL", None, None),
         ];
         for (at, name) in ["standby", "standby", "slot", "prepared", "report"].into_iter().enumerate() {
             assert_eq!(oldest_pin(&all[at..]).map(|pin| pin.name.as_str()), Some(name));

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
-use crate::model::{OldSnapshot, Pin};
+use crate::model::{OldSnapshot, VacuumBlocker};
 use crate::queue::{Mark, ReadFrom};
 
 /// Marks are used if reading everything takes the server longer than this.
@@ -28,7 +28,7 @@ pub(super) struct LowMark {
     full_at: Option<Instant>,
     /// If reading everything reached its time limit: how far back the marks go. It doubles as long as that's cheap.
     back: Option<Duration>,
-    pin: Option<Pin>,
+    pin: Option<VacuumBlocker>,
     pinned_at: Option<Instant>,
     /// No old transaction was found, so the server is slow for another reason.
     has_no_pin: bool,
@@ -80,8 +80,9 @@ impl LowMark {
     }
 
     /// Takes whoever keeps most dead rows. When that has ended, everything is read again at once.
-    pub(super) fn set_pin(&mut self, oldest: Option<&Pin>) {
-        let is_same = |pin: &Pin| oldest.is_some_and(|o| (o.pid, &o.name) == (pin.pid, &pin.name));
+    pub(super) fn set_pin(&mut self, oldest: Option<&VacuumBlocker>) {
+        let is_same =
+            |pin: &VacuumBlocker| oldest.is_some_and(|o| (o.pid, &o.name) == (pin.pid, &pin.name));
         if self.pin.as_ref().is_some_and(|pin| !is_same(pin)) {
             self.full_at = None;
         }

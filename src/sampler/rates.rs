@@ -28,7 +28,7 @@ pub(super) struct JobCounts {
 pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &WorkerRates) -> Flow {
     let last = earlier.last();
     let unknown = |t: Trouble| Reading::unknown(t);
-    let first = || Trouble::NotHere("needs a second sample".to_owned());
+    let first = || Trouble::NotApplicable("needs a second sample".to_owned());
     let arrived_since = |then: Option<&JobCounts>| match (&now.arrived, then.map(|then| &then.arrived)) {
         (Err(t), _) => Err(t.clone()),
         (Ok(_), None | Some(Err(_))) => Err(first()),
@@ -39,7 +39,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
     let per_second = |n: i64| match seconds {
         Some(s) if n >= 0 => Reading::estimate(n as f64 / s, now.at),
         // the sequence was reset
-        Some(_) => unknown(Trouble::NotHere("counter reset".to_owned())),
+        Some(_) => unknown(Trouble::NotApplicable("counter reset".to_owned())),
         None => unknown(first()),
     };
     let balance = earlier.iter().find(|then| then.left.is_some()).and_then(|then| {
@@ -53,7 +53,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         (Some(rate), None) | (None, Some(rate)) => Reading::estimate(rate, now.at),
         _ if last.is_none() => unknown(first()),
         _ => unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
-            Trouble::NotHere("too many jobs to count, and no worker reports".to_owned())
+            Trouble::NotApplicable("too many jobs to count, and no worker reports".to_owned())
         })),
     };
     Flow {
@@ -64,7 +64,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         done,
         failed: match reported.failed {
             Some(rate) => Reading::estimate(rate, now.at),
-            None => unknown(Trouble::NotHere("no worker reports".to_owned())),
+            None => unknown(Trouble::NotApplicable("no worker reports".to_owned())),
         },
     }
 }

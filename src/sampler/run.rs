@@ -14,7 +14,9 @@ use super::fast::{Histories, run_pass};
 use super::probes::{self, ReadOnlyDefault};
 use super::standby;
 use crate::config::{Sampling, Thresholds};
-use crate::model::{Event, Link, Loss, Note, Reading, Role, Sample, Server, Sink, Trouble, WorkerRow};
+use crate::model::{
+    ErrorDetails, Event, Link, Note, Reading, Role, Sample, Server, Sink, Trouble, WorkerRow,
+};
 use crate::postgres::{Backoff, Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
@@ -167,7 +169,7 @@ impl Sampler {
                 _ = stop.wait_for(|stop| *stop) => return,
                 Err(error) = self.sample_until_lost(sink.as_ref(), &mut intervals) => error,
             };
-            let loss = loss_of(&error);
+            let loss = error_details(&error);
             if !std::mem::replace(&mut self.is_lost, true) {
                 self.outage.take_if(|(back, _)| back.elapsed() >= WORKERS_RETURN);
                 sink.emit(match error {
@@ -258,7 +260,7 @@ impl Sampler {
 /// Reports the loss and waits before the next attempt. Returns `true` if `stop` was requested.
 pub async fn pause(
     backoff: &mut Backoff,
-    loss: Loss,
+    loss: ErrorDetails,
     sink: &dyn Sink,
     stop: &mut watch::Receiver<bool>,
 ) -> bool {
@@ -281,10 +283,10 @@ fn pass_deadline(queues: usize, statement_limit: Duration) -> Duration {
     statement_limit.saturating_mul(MAX_STATEMENTS.saturating_mul(parts)).saturating_add(EXTRA_TIME)
 }
 
-fn loss_of(error: &QueueError) -> Loss {
+fn error_details(error: &QueueError) -> ErrorDetails {
     match error {
-        QueueError::Pg(e) => e.loss(),
-        other => Loss { sqlstate: None, message: other.to_string() },
+        QueueError::Pg(e) => e.details(),
+        other => ErrorDetails { sqlstate: None, message: other.to_string() },
     }
 }
 
@@ -346,7 +348,7 @@ impl Opened {
     fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
         match &self.read_only_default {
             _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
-            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotHere(
+            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
                 "this role is set to read-only, and others may not be".to_owned(),
             )),
             Some(default) => Reading::exact(default.is_on(), at),

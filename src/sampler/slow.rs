@@ -141,7 +141,11 @@ impl SlowSampler {
                 let ask = async {
                     join!(
                         async {
-                            if is_full { Some(vacuum_blockers::find_pins(session).await) } else { None }
+                            if is_full {
+                                Some(vacuum_blockers::find_vacuum_blockers(session).await)
+                            } else {
+                                None
+                            }
                         },
                         join_all(queues.iter().map(read))
                     )
@@ -299,14 +303,16 @@ impl SlowSampler {
 
     async fn find_queue(&mut self, name: &str) -> Result<(&Session, &Queue), Error> {
         let missing = || {
-            Error::Statement(crate::model::Loss {
+            Error::Statement(crate::model::ErrorDetails {
                 sqlstate: Some("42P01".to_owned()),
                 message: format!("there is no queue {} here", crate::text::clean(name)),
             })
         };
         let Opened { session, queues, .. } = self.open_session().await.map_err(|e| match e {
             QueueError::Pg(e) => e,
-            other => Error::Statement(crate::model::Loss { sqlstate: None, message: other.to_string() }),
+            other => {
+                Error::Statement(crate::model::ErrorDetails { sqlstate: None, message: other.to_string() })
+            }
         })?;
         let queue = queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
         Ok((session, queue))
@@ -344,7 +350,8 @@ async fn read_queue(
             queue.inconsistent(session, MAX_INCONSISTENT),
             queue.notify_triggers(session),
         );
-        let table = table.and_then(|t| t.ok_or_else(|| Error::NotHere("not a plain table".to_owned())));
+        let table =
+            table.and_then(|t| t.ok_or_else(|| Error::NotApplicable("not a plain table".to_owned())));
         Backlog {
             done: reading(done, now).or_last(&last.done),
             causes: reading(causes, now).or_last(&last.causes),

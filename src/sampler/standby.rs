@@ -6,7 +6,7 @@
 use crate::model::{Backlog, Reading, Sample, Trouble};
 
 pub(super) fn only_primary_knows() -> Trouble {
-    Trouble::NotHere(Trouble::ONLY_PRIMARY.to_owned())
+    Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned())
 }
 
 pub(super) fn clear_unknown_in_sample(sample: &mut Sample) {

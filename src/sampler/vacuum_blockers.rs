@@ -3,10 +3,10 @@
 
 use tokio_postgres::types::Type;
 
-use crate::model::{Pin, PinKind, bounds};
+use crate::model::{VacuumBlocker, VacuumBlockerKind, bounds};
 use crate::postgres::{Error, Fields, Session, raw_text};
 
-/// The end of [`Pin::about`] for a slot that keeps no rows of queues.
+/// The end of [`VacuumBlocker::about`] for a slot that keeps no rows of queues.
 pub(super) const CATALOGS_ONLY: &str = "catalogs only";
 
 /// Rows of each kind. The limit is per kind, so that many short snapshots can't hide an abandoned slot.
@@ -52,19 +52,19 @@ where nth <= $1 order by {order}";
 const ORDER: &str =
     "nullif(xids, 0) desc nulls last, retained desc nulls last, seconds desc nulls last, name";
 
-pub(super) async fn find_pins(session: &Session) -> Result<Vec<Pin>, Error> {
+pub(super) async fn find_vacuum_blockers(session: &Session) -> Result<Vec<VacuumBlocker>, Error> {
     // names and roles of other databases may be in another encoding
     let sql = SQL.replace("{name}", &raw_text("name", 512)).replace("{about}", &raw_text("about", 512));
     let sql = sql.replace("{order}", ORDER);
     let rows = session.query(&sql, &[(&MAX_PER_KIND, Type::INT8)]).await?;
     rows.iter()
         .map(|r| {
-            Ok(Pin {
+            Ok(VacuumBlocker {
                 kind: match r.field::<&str>(0)? {
-                    "prepared" => PinKind::Prepared,
-                    "slot" => PinKind::Slot,
-                    "standby" => PinKind::Standby,
-                    _ => PinKind::Session,
+                    "prepared" => VacuumBlockerKind::Prepared,
+                    "slot" => VacuumBlockerKind::Slot,
+                    "standby" => VacuumBlockerKind::Standby,
+                    _ => VacuumBlockerKind::Session,
                 },
                 pid: r.field(1)?,
                 name: r.clean_text(2)?.unwrap_or_default(),

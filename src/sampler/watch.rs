@@ -27,7 +27,7 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Recei
             },
             Err(error) = follow(&conninfo, sink.as_ref()) => error,
         };
-        let why = error.loss().to_string();
+        let why = error.details().to_string();
         if reported.as_ref() != Some(&why) {
             log_note(sink.as_ref(), &format!("can't show the steps of workers: {why}"));
             reported = Some(why);
@@ -40,7 +40,7 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Recei
 async fn follow(conninfo: &Conninfo, sink: &dyn Sink) -> Result<Infallible, Error> {
     // A pooler would give the lock to other clients, so this goes the way of the LISTEN session.
     let session = Session::connect(conninfo.for_listening(), Purpose::Stats).await?;
-    if session.is_shared() {
+    if session.is_behind_pooler() {
         return Err(Error::Changed("it needs a session of its own, but there's a pooler; see --listen"));
     }
     queue::watch_workers(&session).await?;

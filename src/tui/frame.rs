@@ -155,7 +155,7 @@ fn alerts(ui: Ui<'_>) -> Option<Vec<Piece>> {
     let key = if key.is_empty() { key } else { format!(" {key}") };
     if let Some(level) = firing.iter().map(|a| a.level).max() {
         let text = format!("{} {}", level_symbol(level), counted(firing.len() as u64, "alert"));
-        return Some(vec![ui.piece(text, Role::of(level)), ui.piece(key, Role::Key)]);
+        return Some(vec![ui.piece(text, Role::for_level(level)), ui.piece(key, Role::Key)]);
     }
     let pending: usize = queues.iter().map(|q| q.alerts.pending()).sum();
     (pending > 0).then(|| vec![ui.piece(format!("○ {pending} pending"), Role::Dim)])
@@ -238,7 +238,7 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             String::new()
         };
         let mut tab = vec![ui.piece(format!(" {key}"), Role::Key), ui.piece(name, Role::Text)];
-        tab.extend(mark.map(|level| ui.piece(format!(" {}", level_symbol(level)), Role::of(level))));
+        tab.extend(mark.map(|level| ui.piece(format!(" {}", level_symbol(level)), Role::for_level(level))));
         tab.push(ui.piece(" ", Role::Text));
         tab
     };
@@ -262,7 +262,7 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 /// Is work getting done, and if not, why?
 pub(super) fn draw_headline(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let d = ui.app.diagnosis(ui.now);
-    let mut style = ui.style(Role::of(d.level));
+    let mut style = ui.style(Role::for_level(d.level));
     if d.level >= Level::Warn {
         style = style.add_modifier(Modifier::REVERSED);
     }

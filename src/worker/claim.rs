@@ -49,7 +49,7 @@ impl Run {
             let Some((id, session)) = self.slots[slot].live() else { return };
             self.slots[slot].claiming = true;
             self.turn = at + 1;
-            let sent = self.new_claim(at, limit, (!session.is_shared()).then(|| session.pid()));
+            let sent = self.new_claim(at, limit, (!session.is_behind_pooler()).then(|| session.pid()));
             let queue = self.served[at].queue.clone();
             self.answers.add(id, async move {
                 let outcome = queue.claim_request(&session, &sent.request).await;
@@ -62,7 +62,7 @@ impl Run {
     /// The queues take turns, so that a large backlog in one doesn't hold up the others.
     fn next_queue(&self) -> Option<usize> {
         let n = self.served.len();
-        (0..n).map(|i| (self.turn + i) % n).find(|i| self.served[*i].may_claim())
+        (0..n).map(|i| (self.turn + i) % n).find(|i| self.served[*i].can_send_claim())
     }
 
     /// How many more jobs to claim: as many as handlers can take, and some ahead. Results that can't be recorded take
@@ -149,7 +149,7 @@ impl Run {
         self.budget.spend(claim.jobs.len() as u64);
         served.move_mark(&sent, &claim, taken >= sent.request.limit);
         served.claim_limit = served.claim_limit.saturating_add(1);
-        served.may_not_claim = false;
+        served.claims_refused = false;
         let queue = served.queue.name().to_owned();
         for (id, mut loss) in claim.refused.iter().cloned() {
             loss.message = crate::text::clean(&format!("{}; job {id} is skipped", loss.message));
@@ -277,7 +277,7 @@ impl Run {
         };
         served.checking_head = true;
         self.slots[id.slot].claiming = true;
-        let (from, only_waiting) = served.next_check(sent, Instant::now());
+        let (from, only_waiting) = served.plan_head_check(sent, Instant::now());
         let (queue, which) = (served.queue.clone(), sent.request.which.clone());
         let check = HeadCheck { queue: at, got_jobs, only_waiting, claim_took };
         self.answers.add(id, async move {
@@ -304,7 +304,7 @@ impl Run {
                 (ClaimOutcome::Got, served.end_scan(Some(Duration::ZERO)))
             }
             // The job may have become due since the claim. Others hold it only if a second claim misses it, too.
-            Ok(Earliest::DueNow) if served.should_retry_empty_claim() => (ClaimOutcome::Empty, None),
+            Ok(Earliest::DueNow) if served.take_empty_claim_retry() => (ClaimOutcome::Empty, None),
             Ok(Earliest::DueNow) => (ClaimOutcome::Contended, served.postpone_scan(now + CONTENDED_PAUSE)),
             Ok(Earliest::In(pause)) => (ClaimOutcome::Empty, served.end_scan(Some(pause))),
             Ok(Earliest::Nothing) => (ClaimOutcome::Empty, served.end_scan(None)),
@@ -354,7 +354,7 @@ impl Run {
         if !std::mem::replace(&mut served.is_failing, true) {
             self.heartbeat_at = Instant::now();
         }
-        served.may_not_claim = error.is_lasting();
+        served.claims_refused = error.is_lasting();
         if error.needs_new_session() {
             self.session_lost(id, error);
         } else {
@@ -366,7 +366,7 @@ impl Run {
         }
         self.report_claim(at, ClaimOutcome::Error, 0, took);
         let queue = self.served[at].queue.name().to_owned();
-        self.emit(WorkerEvent::ClaimFailed { queue, loss: error.loss() });
+        self.emit(WorkerEvent::ClaimFailed { queue, loss: error.details() });
     }
 
     async fn decide_budget(&mut self, at: usize, now: Instant) {
@@ -375,7 +375,7 @@ impl Run {
         let decided = match queue::read_load(&session).await {
             Ok(load) => self.budget.decide(&load, median, now),
             Err(error) if error.is_session_lost() => return self.session_lost(id, &error),
-            Err(error) => self.budget.wait(format!("could not read the load: {}", error.loss())),
+            Err(error) => self.budget.wait(format!("could not read the load: {}", error.details())),
         };
         if let Some(why) = decided {
             self.emit(WorkerEvent::Budget { state: self.budget.state(), why });

@@ -195,7 +195,7 @@ async fn undo(setup: &Setup, queue: &Queue, lost: &LostClaim) -> u64 {
                 }
                 Ok((_, false)) => {}
                 Err(error) => {
-                    log::debug!("could not undo a lost claim, trying again: {}", error.loss());
+                    log::debug!("could not undo a lost claim, trying again: {}", error.details());
                     session = session.filter(|_| !error.is_session_lost());
                 }
             }

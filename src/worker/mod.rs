@@ -183,7 +183,7 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
         match count_due(session, queue).await {
             Ok((n, false)) => format!("{} in {name}", count(n)),
             Ok((n, true)) => format!("more than {} in {name}", count(n)),
-            Err(error) => format!("unknown in {name} ({})", error.loss()),
+            Err(error) => format!("unknown in {name} ({})", error.details()),
         }
     };
     let all = join_all(queues.iter().map(due)).await.join(", ");

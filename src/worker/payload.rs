@@ -91,7 +91,7 @@ async fn fetch(
             continue;
         }
         let id = crate::text::clean(id);
-        let text = format!("the payload of job {id} could not be fetched: {}", error.loss());
+        let text = format!("the payload of job {id} could not be fetched: {}", error.details());
         // These reasons go away, such as a lock on the table.
         let is_temporary = !error.is_session_lost()
             && (error.is_retryable() || matches!(error.trouble(), Trouble::Locked | Trouble::TimedOut));

@@ -198,7 +198,7 @@ impl PruneTask {
     /// Reports a failure that won't go away by itself. The worker reports a lost connection, and a lock on the table
     /// ends before the next pass.
     fn report_failure(&mut self, error: &Error) {
-        let loss = error.loss();
+        let loss = error.details();
         log::warn!("could not delete old jobs of queue {}: {loss}", self.queue.name());
         let is_temporary = error.is_session_lost()
             || error.is_retryable()

@@ -190,11 +190,11 @@ impl Run {
             // because it can't be deleted, so done jobs of this queue are kept from now on.
             let served = &mut self.served[at];
             if std::mem::take(&mut served.deletes_done) {
-                let (queue, loss) = (served.queue.name().to_owned(), error.loss());
+                let (queue, loss) = (served.queue.name().to_owned(), error.details());
                 self.emit(WorkerEvent::PruneFailed { queue, loss });
             }
         } else {
-            self.warn(at, format!("can't record the results of jobs: {}; trying again", error.loss()));
+            self.warn(at, format!("can't record the results of jobs: {}; trying again", error.details()));
         }
         for Failure { id, token, .. } in &results.all {
             self.inflight.record_again((at, id.clone()), token, error.is_session_lost());

@@ -49,14 +49,14 @@ impl JobResults {
                     for (start, end) in parts.into_iter().chain([(start, end)]) {
                         let rest = claims[start..end].iter().map(|(id, _)| id.clone());
                         if e.is_lasting() {
-                            all.refused.extend(rest.map(|id| (id, e.loss())));
+                            all.refused.extend(rest.map(|id| (id, e.details())));
                         } else {
                             all.busy.extend(rest);
                         }
                     }
                     return Ok(all);
                 }
-                Err(e) if end - start < 2 => all.refused.push((claims[start].0.clone(), e.loss())),
+                Err(e) if end - start < 2 => all.refused.push((claims[start].0.clone(), e.details())),
                 Err(_) => {
                     let middle = start + (end - start) / 2;
                     parts.extend([(middle, end), (start, middle)]);

@@ -230,7 +230,7 @@ impl Run {
                 () = stop_timeout(stop) => self.drop_sessions(),
                 () = sleep_until(end.unwrap_or_else(Instant::now).into()), if end.is_some() => self.drop_sessions(),
             }
-            if self.setup.until_empty && (self.served.iter().all(|s| s.may_not_claim) || self.is_empty()) {
+            if self.setup.until_empty && (self.served.iter().all(|s| s.claims_refused) || self.is_empty()) {
                 break;
             }
             self.wait().await;
@@ -240,7 +240,7 @@ impl Run {
     /// Counts due jobs that the worker leaves behind. Without a stop, these are only the ones that it could not claim or
     /// that its handler doesn't know: jobs that came after its last look don't count.
     async fn count_left(&self) -> Option<u64> {
-        if self.served.iter().any(|s| s.may_not_claim) {
+        if self.served.iter().any(|s| s.claims_refused) {
             return None;
         }
         if !self.is_stopping()
@@ -323,7 +323,7 @@ impl Run {
             Outcome::Connected(Err(error)) => {
                 slot.connecting = false;
                 slot.reconnect_at = Some(Instant::now() + self.backoff.next_pause());
-                self.note(true, format!("can't connect: {}; trying again", error.loss()));
+                self.note(true, format!("can't connect: {}; trying again", error.details()));
             }
             Outcome::SessionEnded(error) => self.session_lost(id, &error),
             Outcome::Reported(report, paused) => {
@@ -414,7 +414,7 @@ impl Run {
         if slot.id != id || slot.session.take().is_none() {
             return;
         }
-        log::info!("lost a database session, reconnecting: {}", error.loss());
+        log::info!("lost a database session, reconnecting: {}", error.details());
         // The first attempt is made at once. If the new session fails, too, the pauses get longer.
         let first = self.backoff.attempts() == 0;
         let pause = self.backoff.next_pause();
@@ -493,7 +493,7 @@ impl Run {
         self.started
             && self.inflight.is_empty()
             && !self.has_open_claims()
-            && self.served.iter().filter(|s| !s.may_not_claim).all(|s| {
+            && self.served.iter().filter(|s| !s.claims_refused).all(|s| {
                 s.scan.is_none()
                     && !s.unfinished
                     && s.next_scan().is_none_or(|(at, _)| at > Instant::now() + CONTENDED_PAUSE)

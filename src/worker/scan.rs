@@ -68,7 +68,7 @@ pub(super) struct ServedQueue {
     /// The table was locked by others. No scan begins earlier, because its claims would hold up the other queues.
     pub locked_until: Option<Instant>,
     /// PostgreSQL refuses claims for a reason that a retry doesn't remove.
-    pub may_not_claim: bool,
+    pub claims_refused: bool,
     /// Done jobs are deleted at once, unless PostgreSQL has refused that.
     pub deletes_done: bool,
     mark: Mark,
@@ -99,7 +99,7 @@ impl ServedQueue {
             checking_head: false,
             is_failing: false,
             locked_until: None,
-            may_not_claim: false,
+            claims_refused: false,
             deletes_done,
             mark: Mark::HEAD,
             late_looks: LateLooks::new(Instant::now()),
@@ -173,7 +173,7 @@ impl ServedQueue {
 
     /// Whether another claim may be sent now. Several at a time only make sense if the last one was full. If the table
     /// has no token column, a lost claim can only be recognized while no other is under way.
-    pub(super) fn may_claim(&self) -> bool {
+    pub(super) fn can_send_claim(&self) -> bool {
         let Some(scan) = self.scan.filter(|_| !self.checking_head) else { return false };
         let has_tokens = self.queue.profile().columns.lease_token.is_some();
         (self.claims.is_empty() || scan.last_claim_was_full && has_tokens)
@@ -219,7 +219,7 @@ impl ServedQueue {
 
     /// Returns where to search for the next due job, and whether to skip running jobs. An old snapshot makes it slow to search
     /// from the head or for expired leases. Then only thorough scans do the first, and the second happens only now and then.
-    pub(super) fn next_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
+    pub(super) fn plan_head_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
         let is_fast = !self.late_looks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
         if !only_waiting {
@@ -278,7 +278,7 @@ impl ServedQueue {
     }
 
     /// Whether to claim once more before assuming that other workers hold the due jobs.
-    pub(super) fn should_retry_empty_claim(&mut self) -> bool {
+    pub(super) fn take_empty_claim_retry(&mut self) -> bool {
         self.late_looks.request(Instant::now(), !self.late_looks.is_head_slow());
         self.scan.as_mut().is_some_and(|scan| !std::mem::replace(&mut scan.doubted, true))
     }

@@ -169,7 +169,7 @@ impl Run {
             let (given_back, failure) = self.give_back(|_| true).await;
             all += given_back;
             if let Some(error) = failure {
-                why = error.loss().to_string();
+                why = error.details().to_string();
             }
             if self.inflight.is_empty() || self.session().is_none() {
                 break;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use chrono::TimeDelta;
 
-use crate::model::{Moment, Step};
+use crate::model::{Step, TimedStep};
 use crate::queue::ServerClock;
 
 /// Steps that are kept while nobody watches.
@@ -18,7 +18,7 @@ const REPEAT_S: i64 = 3;
 #[derive(Debug, Default)]
 pub(super) struct Moments {
     new: VecDeque<(Instant, Step)>,
-    reported: VecDeque<Moment>,
+    reported: VecDeque<TimedStep>,
 }
 
 impl Moments {
@@ -58,7 +58,7 @@ impl Moments {
     }
 
     /// The steps to report. `None` if there's no new one.
-    pub(super) fn report(&mut self, clock: ServerClock) -> Option<Vec<Moment>> {
+    pub(super) fn report(&mut self, clock: ServerClock) -> Option<Vec<TimedStep>> {
         if self.new.is_empty() {
             return None;
         }
@@ -66,7 +66,7 @@ impl Moments {
             // The server's clock was read again since the last report, so it may be a bit off. Readers rely on the order.
             let after = self.reported.back().map(|last| last.at + TimeDelta::microseconds(1));
             let at = after.map_or(clock.at(at), |after| clock.at(at).max(after));
-            self.reported.push_back(Moment { at, step });
+            self.reported.push_back(TimedStep { at, step });
         }
         let moments = self.reported.iter().cloned().collect();
         let last = self.reported.back().map(|last| last.at - TimeDelta::seconds(REPEAT_S));

@@ -108,7 +108,7 @@ async fn what_reads_only_and_within_limits_does_so_through_a_pooler_too() {
         pgwake::postgres::Options { conninfo: Some(pooler.conninfo(&db.name)), ..Default::default() };
     let conninfo = Conninfo::resolve(&conninfo, &|_| None).unwrap();
     let session = Session::connect(&conninfo, Purpose::Stats).await.unwrap();
-    assert!(session.is_shared());
+    assert!(session.is_behind_pooler());
     let refused = session.query("delete from pg_description where false", &[]).await.unwrap_err();
     assert_eq!(refused.sqlstate(), Some("25006"));
     session.set(&[("statement_timeout", "50")]).await.unwrap();
@@ -119,7 +119,7 @@ async fn what_reads_only_and_within_limits_does_so_through_a_pooler_too() {
     let direct =
         pgwake::postgres::Options { conninfo: Some(db.conninfo().to_owned()), ..Default::default() };
     let direct = Conninfo::resolve(&direct, &|_| None).unwrap();
-    assert!(!Session::connect(&direct, Purpose::Stats).await.unwrap().is_shared());
+    assert!(!Session::connect(&direct, Purpose::Stats).await.unwrap().is_behind_pooler());
 }
 
 #[tokio::test]

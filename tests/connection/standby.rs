@@ -6,7 +6,7 @@ use crate::support::queue::*;
 use crate::support::standby::{NAME, Pair, pair};
 use crate::support::{DEADLINE, connect, database_on, wait_until};
 use pgwake::demo::Halt;
-use pgwake::model::{Pin, PinKind};
+use pgwake::model::{VacuumBlocker, VacuumBlockerKind};
 use pgwake::sampler::{Setup, SlowSampler};
 use serde_json::Value;
 
@@ -20,7 +20,7 @@ async fn queues(settings: &[(&str, &str)]) -> (Pair, String) {
     (pair, db.name)
 }
 
-async fn pins(text: &str) -> Vec<Pin> {
+async fn pins(text: &str) -> Vec<VacuumBlocker> {
     let setup = Setup::new(conninfo(text));
     SlowSampler::new(setup).pass().await.unwrap()[0].pins.current().unwrap().clone()
 }
@@ -34,13 +34,16 @@ fn status(text: &str) -> Value {
 async fn a_slot_that_nobody_reads_is_named_with_the_log_that_it_keeps() {
     let (mut pair, db) = queues(&[]).await;
     let read = pins(&pair.primary.conninfo(&db)).await;
-    assert!(!read.iter().any(|p| p.kind == PinKind::Slot), "a slot that is read is no trouble: {read:?}");
+    assert!(
+        !read.iter().any(|p| p.kind == VacuumBlockerKind::Slot),
+        "a slot that is read is no trouble: {read:?}"
+    );
     pair.standby.stop_only(Halt::Fast).unwrap();
     let client = connect(&pair.primary.conninfo(&db)).await;
     run(&client, "create table filler as select repeat('x', 1000) as x from generate_series(1, 5000)")
         .await;
     let slot = wait_until("the slot is without a reader", DEADLINE, async || {
-        pins(&pair.primary.conninfo(&db)).await.into_iter().find(|p| p.kind == PinKind::Slot)
+        pins(&pair.primary.conninfo(&db)).await.into_iter().find(|p| p.kind == VacuumBlockerKind::Slot)
     })
     .await;
     assert_eq!(slot.name, NAME);
@@ -64,7 +67,7 @@ async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its
     let held = wait_until("the slot holds transactions back", DEADLINE, async || {
         run(&writer, "select pg_current_xact_id()").await;
         let all = pins(&pair.primary.conninfo(&db)).await;
-        all.into_iter().find(|p| p.kind == PinKind::Slot && p.xids.is_some_and(|n| n > 20))
+        all.into_iter().find(|p| p.kind == VacuumBlockerKind::Slot && p.xids.is_some_and(|n| n > 20))
     })
     .await;
     assert_eq!((held.name.as_str(), held.about.as_str()), (NAME, "physical, read"));
@@ -73,7 +76,7 @@ async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its
     wait_until("it lets go", DEADLINE, async || {
         run(&writer, "select pg_current_xact_id()").await;
         let all = pins(&pair.primary.conninfo(&db)).await;
-        all.iter().all(|p| p.kind != PinKind::Slot || p.xids.is_none_or(|n| n < 20)).then_some(())
+        all.iter().all(|p| p.kind != VacuumBlockerKind::Slot || p.xids.is_none_or(|n| n < 20)).then_some(())
     })
     .await;
 }

@@ -24,7 +24,8 @@ use ratatui::buffer::Buffer;
 
 /// What a session is told in five minutes: samples with a gap, wake-ups, losses, actions, hostile text.
 fn session() -> Vec<Stamped> {
-    let loss = |code: &str| Loss { sqlstate: Some(code.into()), message: "terminating connection".into() };
+    let loss =
+        |code: &str| ErrorDetails { sqlstate: Some(code.into()), message: "terminating connection".into() };
     let mut events = vec![
         (0.1, Event::Link(Link::Up(Box::new(fixtures::server())))),
         (

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use pgwake::config::{Sampling, Thresholds};
 use pgwake::demo::{Demo, DemoOptions};
-use pgwake::diagnosis::{Boards, Verdict, find};
+use pgwake::diagnosis::{Tracker, Verdict, find};
 use pgwake::model::{Fault, Wake};
 use pgwake::postgres::{ListenConfig, Listener};
 use pgwake::queue::Job;
@@ -46,7 +46,7 @@ struct Watched {
     sampler: Sampler,
     slow: SlowSampler,
     slow_at: Instant,
-    boards: Boards,
+    tracker: Tracker,
     _listener: Listener,
     wakes: broadcast::Receiver<Wake>,
 }
@@ -63,7 +63,7 @@ impl Watched {
             slow: SlowSampler::new(setup(conninfo)),
             // The dashboard reads these beside its samples.
             slow_at: Instant::now() + 5 * SECOND,
-            boards: Boards::new(Thresholds::default(), 30.0),
+            tracker: Tracker::new(Thresholds::default(), 30.0),
             wakes: listener.wakes(),
             _listener: listener,
         }
@@ -99,7 +99,7 @@ impl Watched {
                     .await
                     .unwrap()
                     .into_iter()
-                    .for_each(|backlog| self.boards.set_backlog(backlog));
+                    .for_each(|backlog| self.tracker.set_backlog(backlog));
             }
             let sample = self.sampler.sample().await.unwrap().swap_remove(0);
             let mut heard = 0;
@@ -111,8 +111,8 @@ impl Watched {
                     Err(_) => break,
                 }
             }
-            drop(self.boards.observe(&sample, Some(heard as f64)));
-            let found = self.boards.diagnose(&sample);
+            drop(self.tracker.observe(&sample, Some(heard as f64)));
+            let found = self.tracker.diagnose(&sample);
             if found.name == name {
                 println!("{name}: {} · {}", found.headline, found.detail);
                 return began.elapsed();
@@ -204,7 +204,7 @@ async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
     }
     queue.names("listener-transaction", 32 * SECOND, WARNING).await;
     let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-    assert!(queue.boards.diagnose(&sample).detail.contains("may be a listener"));
+    assert!(queue.tracker.diagnose(&sample).detail.contains("may be a listener"));
 }
 
 /// Before PostgreSQL 17, the queue always has room for 8 GB, so `tests/versions/run` runs this on 19.
@@ -233,7 +233,7 @@ async fn the_notification_queue_is_full() {
     // A session that has been idle in its transaction for 5 s may be the listener.
     loop {
         let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-        let detail = queue.boards.diagnose(&sample).detail;
+        let detail = queue.tracker.diagnose(&sample).detail;
         assert!(detail.contains("producers can't commit"), "{detail}");
         if detail.contains(&pid) {
             break;
@@ -289,7 +289,7 @@ async fn a_worker_crashed_and_its_leases_run_for_half_an_hour() {
     queue.wait_for("worker-gone", 4 * SECOND).await;
     let fires = |queue: &Watched| {
         queue
-            .boards
+            .tracker
             .alerts("jobs")
             .any(|(alert, state)| alert.name == "worker-gone" && state.phase.is_firing())
     };
@@ -341,7 +341,7 @@ async fn short_leases_of_a_crashed_worker_and_one_that_stops_are_no_problem() {
     assert!(running("doomed-1").await > 0);
     while running("doomed-1").await > 0 {
         let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-        let judged = find("worker-gone").unwrap().1.judge(queue.boards.facts(&sample));
+        let judged = find("worker-gone").unwrap().1.judge(queue.tracker.facts(&sample));
         assert_eq!(judged.verdict, Verdict::Good, "{judged:?}");
         tokio::time::sleep(SECOND).await;
     }
@@ -390,7 +390,7 @@ async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
     queue = Watched::start(&queue.conninfo).await;
     queue.names("old-snapshot", 3 * SECOND, WARNING).await;
     let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-    assert!(queue.boards.diagnose(&sample).detail.contains(&format!("pid {pid}")));
+    assert!(queue.tracker.diagnose(&sample).detail.contains(&format!("pid {pid}")));
     sql(&old, "rollback").await;
     // The claims were slow, too. That alert ends when the last slow one is forgotten.
     queue.wait_for("healthy", 2 * DEADLINE).await;

@@ -11,7 +11,7 @@ async fn teach(lesson: Lesson) -> Demo {
     assert!(guide.is_proven() && guide.expected.len() >= 2, "{guide:#?}\n{moments:#?}");
     let (since, until) = (guide.since.unwrap(), guide.until.unwrap());
     assert!((until - since).num_seconds() < 30, "it is short: {since} to {until}");
-    let acts = |m: &pgwake::model::Moment| matches!(m.step, Step::Committed { .. } | Step::Did(_));
+    let acts = |m: &pgwake::model::TimedStep| matches!(m.step, Step::Committed { .. } | Step::Did(_));
     assert!(moments.iter().any(|m| m.moments.iter().any(acts)), "it says what was done");
     demo
 }

@@ -145,9 +145,9 @@ async fn fill(db: &Db, text: &mut impl FnMut() -> String) {
 }
 
 /// A refusal by the server that quotes what somebody put into the database.
-async fn refusal(session: &Session, text: &str) -> Loss {
+async fn refusal(session: &Session, text: &str) -> ErrorDetails {
     let raised = format!("do $do$ begin raise exception using message = {}; end $do$", quoted(text));
-    session.batch(&raised, Duration::from_secs(5)).await.unwrap_err().loss()
+    session.batch(&raised, Duration::from_secs(5)).await.unwrap_err().details()
 }
 
 fn quoted(text: &str) -> String {

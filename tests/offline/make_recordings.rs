@@ -328,7 +328,7 @@ fn cut(events: Vec<Stamped>, leases: u64) -> Vec<Stamped> {
                 samples += 1;
                 neutral(sample);
                 if event.mono_ms + leases * 1000 < end {
-                    let left_out = Trouble::NotHere("left out of this recording".into());
+                    let left_out = Trouble::NotApplicable("left out of this recording".into());
                     sample.leases = Reading::unknown(left_out);
                 }
                 samples % (if event.mono_ms + leases * 1000 < end { 4 } else { 2 }) == 0

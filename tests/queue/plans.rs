@@ -194,7 +194,7 @@ async fn check(table: &str, stale: bool) {
         let others = [format!("Seq Scan on {table}"), format!("{table}_due"), format!("{table}_failed")];
         assert!(!others.iter().any(|other| text.contains(other)), "{}\n{text}", what(name));
     }
-    let text = plan(&client, &queue, "shown", &[(&"17", Type::TEXT)]).await;
+    let text = plan(&client, &queue, "find_to_change", &[(&"17", Type::TEXT)]).await;
     assert!(text.contains(&format!("using {table}_pkey")), "{text}");
 }
 

@@ -9,7 +9,7 @@ use crate::support::{DEADLINE, Db, backend_pid, copied, database_on, wait_until}
 use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
 use pgwake::demo::{Options, Server};
-use pgwake::diagnosis::Boards;
+use pgwake::diagnosis::Tracker;
 use pgwake::export;
 use pgwake::model::*;
 use pgwake::operations::Operator;
@@ -30,18 +30,18 @@ struct Look {
 
 impl Look {
     fn json(&self) -> Value {
-        export::status(&self.server, &self.samples, &self.boards())["queues"][0].clone()
+        export::status(&self.server, &self.samples, &self.tracker())["queues"][0].clone()
     }
 
-    fn boards(&self) -> Boards {
-        let mut boards = Boards::new(Thresholds::default(), 30.0);
-        self.backlogs.iter().cloned().for_each(|backlog| boards.set_backlog(backlog));
-        self.samples.iter().for_each(|sample| drop(boards.observe(sample, None)));
-        boards
+    fn tracker(&self) -> Tracker {
+        let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+        self.backlogs.iter().cloned().for_each(|backlog| tracker.set_backlog(backlog));
+        self.samples.iter().for_each(|sample| drop(tracker.observe(sample, None)));
+        tracker
     }
 
     fn text(&self) -> String {
-        export::status_text(&self.server, &self.samples, &self.boards())
+        export::status_text(&self.server, &self.samples, &self.tracker())
     }
 
     /// The screen after these keys.

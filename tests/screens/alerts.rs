@@ -221,7 +221,7 @@ fn after_a_switchover_the_old_primarys_alert_ends() {
     };
     assert!(seen(0..20, Reading::exact(true, quiet(0).taken_at)).is_firing());
     assert!(seen(20..40, Reading::unknown(Trouble::TimedOut)).is_firing());
-    let standby = Trouble::NotHere(Trouble::ONLY_PRIMARY.to_owned());
+    let standby = Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned());
     assert_eq!(seen(40..60, Reading::unknown(standby)), Phase::Ok);
 }
 

@@ -280,7 +280,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
 
 #[test]
 fn a_transaction_that_keeps_dead_rows_is_named() {
-    let with = |pin: Option<Pin>| {
+    let with = |pin: Option<VacuumBlocker>| {
         let mut app = after(busy_queue);
         let mut sample = app.sample().unwrap().clone();
         let old = pin.map(|pin| OldSnapshot { pin, read_ms: 430.0 });
@@ -288,7 +288,12 @@ fn a_transaction_that_keeps_dead_rows_is_named() {
         send(&mut app, END as f64, Event::Sample(Box::new(sample)));
         app
     };
-    let pin = Pin { pid: Some(4711), name: "report".into(), seconds: Some(11_520.0), ..Pin::default() };
+    let pin = VacuumBlocker {
+        pid: Some(4711),
+        name: "report".into(),
+        seconds: Some(11_520.0),
+        ..VacuumBlocker::default()
+    };
     let text = "pid 4711 (report), open for 3h12m, keeps dead rows, and finding the first job takes 430ms";
     expect(&with(Some(pin)), "old-snapshot", Level::Warn, text);
     assert_eq!(with(None).diagnosis(end()).name, "healthy");
@@ -336,7 +341,7 @@ fn after_a_repair_it_is_recovering_until_the_alert_ends() {
 /// A library's queue, whose workers don't report, with more jobs than are counted.
 fn unreported(t: u64, s: &mut Sample) {
     busy_queue(t, s);
-    s.workers = Reading::unknown(Trouble::NotHere("its workers don't report".into()));
+    s.workers = Reading::unknown(Trouble::NotApplicable("its workers don't report".into()));
     s.counts.ready = Reading::at_least(10_000, s.taken_at);
     s.flow.done = Reading::default();
 }

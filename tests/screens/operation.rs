@@ -181,7 +181,7 @@ fn a_refusal_and_nothing_to_do_are_said_and_cannot_be_confirmed() {
 fn a_connection_lost_while_it_asks_refuses_in_the_popup() {
     let mut app = busy();
     ask(&mut app, "3r", None, 1);
-    let loss = Loss { sqlstate: None, message: "connection reset".into() };
+    let loss = ErrorDetails { sqlstate: None, message: "connection reset".into() };
     send(&mut app, END as f64, Event::Link(Link::Down(loss)));
     assert_eq!(keys(&mut app, "\n"), []);
     assert!(

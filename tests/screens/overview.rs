@@ -56,7 +56,7 @@ fn without_a_problem_there_is_no_line_of_keys() {
 fn when_the_connection_is_lost_nothing_has_a_tick_from_that_moment_on() {
     let mut app = calm();
     assert!(rows(&app, 120, END as f64)[3].contains("✔ oldest ready"));
-    let loss = Loss { sqlstate: None, message: "the server closed the connection".into() };
+    let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
     send(&mut app, END as f64 + 0.1, Event::Link(Link::Down(loss)));
     let shown = rows(&app, 120, END as f64 + 0.2);
     assert!(shown[3].contains("? oldest ready") && !shown[3].contains('✔'), "{}", shown[3]);
@@ -72,7 +72,7 @@ fn when_the_connection_is_lost_the_lanes_of_wake_ups_end() {
         row.chars().filter(|c| *c == '·').count()
     };
     assert!(lane(&app, END as f64) > 90);
-    let loss = Loss { sqlstate: None, message: "the server closed the connection".into() };
+    let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
     send(&mut app, END as f64 + 0.1, Event::Link(Link::Down(loss)));
     assert!(lane(&app, END as f64 + 8.0) < 50, "nothing is known of the time since then");
 }

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta};
 use pgwake::config::Thresholds;
-use pgwake::diagnosis::Boards;
+use pgwake::diagnosis::Tracker;
 use pgwake::model::{NotifyLock, Reading, Sample};
 
 fn blocked(t: i64) -> Sample {
@@ -14,8 +14,8 @@ fn blocked(t: i64) -> Sample {
 
 /// The second at which it fires, of samples taken at these.
 fn fires(times: &[i64]) -> Option<i64> {
-    let mut boards = Boards::new(Thresholds::default(), 30.0);
-    times.iter().copied().find(|t| boards.observe(&blocked(*t), None).iter().any(|c| c.fired))
+    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    times.iter().copied().find(|t| tracker.observe(&blocked(*t), None).iter().any(|c| c.fired))
 }
 
 #[test]
@@ -28,10 +28,10 @@ fn what_lay_in_a_gap_is_no_time_in_the_condition() {
 
 #[test]
 fn queues_do_not_share_their_alerts() {
-    let mut boards = Boards::new(Thresholds::default(), 30.0);
-    (0..9).for_each(|t| drop(boards.observe(&blocked(t), None)));
+    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    (0..9).for_each(|t| drop(tracker.observe(&blocked(t), None)));
     let other = Sample { queue: "outbox".into(), ..blocked(9) };
-    boards.observe(&other, None);
-    let firing = |queue| boards.alerts(queue).filter(|(_, state)| state.phase.is_firing()).count();
+    tracker.observe(&other, None);
+    let firing = |queue| tracker.alerts(queue).filter(|(_, state)| state.phase.is_firing()).count();
     assert_eq!((firing("jobs"), firing("outbox")), (1, 0));
 }

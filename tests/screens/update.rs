@@ -535,7 +535,7 @@ fn an_hour_of_samples_stays_within_its_bound() {
         hold(&mut s, leases, &[]);
         send(&mut app, t as f64, Event::Sample(Box::new(s)));
     }
-    let history = app.past().of("jobs").unwrap();
+    let history = app.past().history("jobs").unwrap();
     println!("4,000 samples with 40 leases each: {} bytes", app.past().bytes());
     assert!(app.past().bytes() <= pgwake::tui::state::history::BOUND + 100_000);
     assert!(history.first().unwrap().0.as_secs() <= 4_000 - 3_600);
@@ -622,7 +622,7 @@ fn the_box_of_a_fault_says_when_it_was_noticed_and_when_it_was_fixed() {
     };
     send(&mut app, now + 1.0, Event::Sample(Box::new(flowing(END + 1, 3.0, 3.0, 0))));
     assert_eq!(outcomes(&app), [None, None], "all is well so far");
-    let loss = Loss { sqlstate: None, message: "gone".into() };
+    let loss = ErrorDetails { sqlstate: None, message: "gone".into() };
     send(&mut app, now + 2.0, Event::Link(Link::Down(loss)));
     now += 3.0;
     send(&mut app, now, Event::Sample(Box::new(flowing(END + 3, 3.0, 3.0, 0))));

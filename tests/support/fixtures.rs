@@ -170,7 +170,7 @@ pub fn quiet(second: u64) -> Sample {
         locked_rows: Reading::exact(LockedRows::default(), at),
         queue_growth: Reading::exact(0.0, at),
         row_security: Reading::exact(false, at),
-        behind: Reading::unknown(Trouble::NotHere("not a standby".to_owned())),
+        behind: Reading::unknown(Trouble::NotApplicable("not a standby".to_owned())),
         longest_transaction: Reading::exact(None, at),
         hidden: Reading::exact(Hidden::default(), at),
         read_only: Reading::exact(false, at),
@@ -520,24 +520,26 @@ pub fn sessions() -> Vec<Session> {
 }
 
 /// What holds something without a session.
-pub fn pins() -> Vec<Pin> {
-    let one = |kind, name: &str, about: &str, xids, seconds| Pin {
+pub fn pins() -> Vec<VacuumBlocker> {
+    let one = |kind, name: &str, about: &str, xids, seconds| VacuumBlocker {
         kind,
         name: name.into(),
         about: about.into(),
         xids,
         seconds,
-        ..Pin::default()
+        ..VacuumBlocker::default()
     };
-    let mut slot = one(PinKind::Slot, "old_replica", "physical, nobody reads it", Some(90_000), None);
+    let mut slot =
+        one(VacuumBlockerKind::Slot, "old_replica", "physical, nobody reads it", Some(90_000), None);
     slot.retained = Some(48_318_382_080);
-    let mut report = one(PinKind::Session, "nightly-report", "shop", Some(1_204_300), Some(8_040.0));
+    let mut report =
+        one(VacuumBlockerKind::Session, "nightly-report", "shop", Some(1_204_300), Some(8_040.0));
     report.pid = Some(4242);
     vec![
         report,
         slot,
-        one(PinKind::Prepared, "order-4711", "shop in orders", Some(4_100), Some(5_400.0)),
-        one(PinKind::Standby, "replica-2", "streaming, async", None, Some(0.2)),
+        one(VacuumBlockerKind::Prepared, "order-4711", "shop in orders", Some(4_100), Some(5_400.0)),
+        one(VacuumBlockerKind::Standby, "replica-2", "streaming, async", None, Some(0.2)),
     ]
 }
 
@@ -613,7 +615,7 @@ fn moments(worker: &str, t: u64, steps: &[(i64, Step)]) -> Moments {
     Moments {
         queue: "jobs".into(),
         who: Who::Worker(worker.into()),
-        moments: steps.iter().map(|(ms, step)| Moment { at: at(*ms), step: step.clone() }).collect(),
+        moments: steps.iter().map(|(ms, step)| TimedStep { at: at(*ms), step: step.clone() }).collect(),
     }
 }
 
@@ -705,7 +707,7 @@ fn build_busy() -> App {
         send(&mut app, t as f64, Event::Sample(Box::new(s)));
         send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 40)));
         if t == 280 {
-            let loss = Loss {
+            let loss = ErrorDetails {
                 sqlstate: Some("57P01".into()),
                 message: "terminating connection due to administrator command".into(),
             };
@@ -782,8 +784,8 @@ fn build_lost() -> App {
         send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 30)));
         send(&mut app, t as f64, Event::Sample(Box::new(s)));
     }
-    let loss = |text: &str| Loss { sqlstate: None, message: text.into() };
-    let closed = Loss { sqlstate: Some("57P01".into()), message: "terminating connection".into() };
+    let loss = |text: &str| ErrorDetails { sqlstate: None, message: text.into() };
+    let closed = ErrorDetails { sqlstate: Some("57P01".into()), message: "terminating connection".into() };
     send(&mut app, 270.5, Event::Link(Link::Down(closed.clone())));
     send(&mut app, 270.5, Event::Listen(Listen::Down { loss: closed, up_ms: 270_000 }));
     for (attempt, t) in [(1, 271.0), (2, 275.0), (3, 283.0), (4, 297.0)] {
@@ -868,8 +870,9 @@ fn build_library() -> App {
             in_queue(lease(t, 4712, "manager 2", 1, 21), "paper/2"),
         ];
         hold(&mut s, leases, &[]);
-        s.workers = Reading::unknown(Trouble::NotHere("not reported by PgQueuer".into()));
-        s.vitals.fallback_share = Reading::unknown(Trouble::NotHere("not reported by PgQueuer".into()));
+        s.workers = Reading::unknown(Trouble::NotApplicable("not reported by PgQueuer".into()));
+        s.vitals.fallback_share =
+            Reading::unknown(Trouble::NotApplicable("not reported by PgQueuer".into()));
         s.flow.done = Reading::exact(11.0, at);
         send(&mut app, t as f64, Event::Sample(Box::new(s)));
         if t % 4 == 0 {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use pgwake::model::{Event, Listen, Loss, Phases, Wake};
+use pgwake::model::{ErrorDetails, Event, Listen, Phases, Wake};
 use pgwake::postgres::{ListenConfig, ListenState, Listener};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -35,7 +35,7 @@ impl Told {
     }
 
     /// Losses so far.
-    pub fn downs(&self) -> Vec<Loss> {
+    pub fn downs(&self) -> Vec<ErrorDetails> {
         self.listens()
             .into_iter()
             .filter_map(|l| if let Listen::Down { loss, .. } = l { Some(loss) } else { None })

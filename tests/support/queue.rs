@@ -186,7 +186,7 @@ pub fn audit() -> Audit {
 
 /// The job as a person sees it now.
 pub async fn shown(session: &Session, queue: &Queue, id: &str) -> ShownJob {
-    queue.shown(session, id).await.expect("a job").unwrap_or_else(|| panic!("no job {id}"))
+    queue.find_to_change(session, id).await.expect("a job").unwrap_or_else(|| panic!("no job {id}"))
 }
 
 /// Changes a job, unless it has changed since it was shown. Returns whether it did.

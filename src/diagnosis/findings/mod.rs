@@ -84,7 +84,7 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
     s.sessions = Reading::exact(Vec::new(), AT);
     s.notify_lock = Reading::exact(NotifyLock::default(), AT);
     s.connections = Reading::exact((5, 100), AT);
-    s.evidence.locked_rows = Reading::unknown(Trouble::NotHere(LockedRows::NOT_ASKED.to_owned()));
+    s.evidence.locked_rows = Reading::unknown(Trouble::NotApplicable(LockedRows::NOT_ASKED.to_owned()));
     s.evidence.read_only = Reading::exact(false, AT);
     s.evidence.old_snapshot = Reading::exact(None, AT);
     s

@@ -1,7 +1,7 @@
 //! A transaction, a replication slot or a standby keeps dead rows in the table, and everything that reads the queue has to walk past them.
 
 use super::{Facts, Judged, Lasts, finding};
-use crate::model::PinKind;
+use crate::model::VacuumBlockerKind;
 use crate::text::{age, millis};
 
 finding!("old-snapshot", "dead rows slow claims down", Warn, Lasts::Fact);
@@ -12,7 +12,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(old) = found else { return Judged::good("none") };
     let name = old.pin.who();
     // For a standby, the seconds are its delay.
-    let open = old.pin.seconds.filter(|_| old.pin.kind != PinKind::Standby);
+    let open = old.pin.seconds.filter(|_| old.pin.kind != VacuumBlockerKind::Standby);
     let lasted = open.map_or_else(String::new, |s| format!(", open for {}", age(s)));
     Judged::bad(name.clone()).because(format!(
         "{name}{lasted}, keeps dead rows, and finding the first job takes {}",

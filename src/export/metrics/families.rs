@@ -1,7 +1,9 @@
 //! All metrics in a table. Their names follow Prometheus ("Metric and label naming"): base units, the unit last, and
 //! `_total` for counters.
 
-use crate::model::{Backlog, BudgetState, Pin, PinKind, Reading, Sample, SessionMark, WorkerRow, bounds};
+use crate::model::{
+    Backlog, BudgetState, Reading, Sample, SessionMark, VacuumBlocker, VacuumBlockerKind, WorkerRow, bounds,
+};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Family {
@@ -20,7 +22,7 @@ pub(super) enum Value {
 }
 
 impl Family {
-    const fn of(self, value: fn(&Sample) -> Option<f64>) -> Self {
+    const fn with_value(self, value: fn(&Sample) -> Option<f64>) -> Self {
         Self { value: Value::Sample(value), ..self }
     }
 
@@ -58,7 +60,7 @@ fn alive(s: &Sample) -> Option<impl Iterator<Item = &WorkerRow>> {
     Some(s.workers.current()?.iter().filter(|w| w.is_alive(s.taken_at)))
 }
 
-fn pins(b: &Backlog, kind: PinKind) -> Option<impl Iterator<Item = &Pin>> {
+fn pins(b: &Backlog, kind: VacuumBlockerKind) -> Option<impl Iterator<Item = &VacuumBlocker>> {
     Some(b.pins.current()?.iter().filter(move |p| p.kind == kind))
 }
 
@@ -76,48 +78,48 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_listener_up", NONE, "1 while this exporter can receive wake-ups, 0 while its LISTEN connection is lost. Missing if no queue has a channel."),
     metric("pgwake_wakeups_total", &["channel"], "Wake-ups that reached this exporter. One wake-up can stand for many jobs."),
     metric("pgwake_server_info", &["version", "role"], "Always 1. The labels are the server's version and its role, primary or standby."),
-    metric("pgwake_pass_duration_seconds", NONE, "How long the server worked on the newest sample.").of(|s| Some(s.cost.pass_ms / 1e3)),
-    metric("pgwake_pass_interval_seconds", NONE, "Pause between two samples. It gets longer when samples cost too much.").of(|s| Some(s.cost.effective_ms as f64 / 1e3)),
-    metric("pgwake_connections", NONE, "Client connections of the server.").of(|s| s.connections.current().map(|(used, _)| *used as f64)),
-    metric("pgwake_connections_max", NONE, "max_connections of the server.").of(|s| s.connections.current().map(|(_, most)| *most as f64)),
-    metric("pgwake_hidden_sessions", NONE, "Sessions that this role may not see. Whatever they do is in no other metric.").of(|s| s.evidence.hidden.current().map(|h| h.sessions as f64)),
-    metric("pgwake_notification_queue_usage_ratio", NONE, "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail.").of(|s| s.vitals.queue_usage.current().copied()),
-    metric("pgwake_notification_queue_full_in_seconds", NONE, "Time until the notification queue is full, if it keeps growing like now. Missing while it doesn't grow.").of(|s| s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage))),
-    metric("pgwake_notify_lock_waiters", NONE, "Transactions that notified and wait to commit, because the server lets them commit one at a time.").of(|s| s.notify_lock.current().map(|l| l.waiters as f64)),
-    metric("pgwake_notify_lock_longest_wait_seconds", NONE, "The longest of these waits, or 0.").of(|s| s.notify_lock.current().and_then(|l| if l.waiters == 0 { Some(0.0) } else { l.longest })),
-    metric("pgwake_blocked_sessions", NONE, "Sessions that wait for a lock.").of(|s| marked(s, SessionMark::Blocked).map(|n| n as f64)),
-    metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").of(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || is_cut(s))),
-    metric("pgwake_longest_transaction_seconds", NONE, "Age of the longest transaction of a client that this role may see, or 0.").of(|s| s.evidence.longest_transaction.current().map(|longest| longest.unwrap_or(0.0))),
-    metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").of(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64)),
-    metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").of(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0)))),
-    metric("pgwake_standby_behind_seconds", NONE, "On a standby: how far its data is behind the primary.").of(|s| s.evidence.behind.current().copied()),
+    metric("pgwake_pass_duration_seconds", NONE, "How long the server worked on the newest sample.").with_value(|s| Some(s.cost.pass_ms / 1e3)),
+    metric("pgwake_pass_interval_seconds", NONE, "Pause between two samples. It gets longer when samples cost too much.").with_value(|s| Some(s.cost.effective_ms as f64 / 1e3)),
+    metric("pgwake_connections", NONE, "Client connections of the server.").with_value(|s| s.connections.current().map(|(used, _)| *used as f64)),
+    metric("pgwake_connections_max", NONE, "max_connections of the server.").with_value(|s| s.connections.current().map(|(_, most)| *most as f64)),
+    metric("pgwake_hidden_sessions", NONE, "Sessions that this role may not see. Whatever they do is in no other metric.").with_value(|s| s.evidence.hidden.current().map(|h| h.sessions as f64)),
+    metric("pgwake_notification_queue_usage_ratio", NONE, "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail.").with_value(|s| s.vitals.queue_usage.current().copied()),
+    metric("pgwake_notification_queue_full_in_seconds", NONE, "Time until the notification queue is full, if it keeps growing like now. Missing while it doesn't grow.").with_value(|s| s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage))),
+    metric("pgwake_notify_lock_waiters", NONE, "Transactions that notified and wait to commit, because the server lets them commit one at a time.").with_value(|s| s.notify_lock.current().map(|l| l.waiters as f64)),
+    metric("pgwake_notify_lock_longest_wait_seconds", NONE, "The longest of these waits, or 0.").with_value(|s| s.notify_lock.current().and_then(|l| if l.waiters == 0 { Some(0.0) } else { l.longest })),
+    metric("pgwake_blocked_sessions", NONE, "Sessions that wait for a lock.").with_value(|s| marked(s, SessionMark::Blocked).map(|n| n as f64)),
+    metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").with_value(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || is_cut(s))),
+    metric("pgwake_longest_transaction_seconds", NONE, "Age of the longest transaction of a client that this role may see, or 0.").with_value(|s| s.evidence.longest_transaction.current().map(|longest| longest.unwrap_or(0.0))),
+    metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").with_value(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64)),
+    metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0)))),
+    metric("pgwake_standby_behind_seconds", NONE, "On a standby: how far its data is behind the primary.").with_value(|s| s.evidence.behind.current().copied()),
     metric("pgwake_oldest_snapshot_transactions", NONE, "Age, in transactions, of the oldest snapshot, prepared transaction, replication slot or standby. Vacuum can't remove younger dead rows.").of_backlog(|b| Some(b.pins.current()?.iter().filter_map(|p| p.xids).max().unwrap_or(0) as f64)),
-    metric("pgwake_prepared_transactions", NONE, "Prepared transactions that were neither committed nor rolled back.").of_backlog(|b| pins(b, PinKind::Prepared).map(|all| all.count() as f64)),
-    metric("pgwake_prepared_transactions_capped", NONE, "1 if pgwake_prepared_transactions stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(pins(b, PinKind::Prepared)?.count() >= bounds::PINS)),
-    metric("pgwake_unread_slots", NONE, "Replication slots that nobody reads, but that make the server keep WAL or dead rows.").of_backlog(|b| Some(pins(b, PinKind::Slot)?.filter(|p| p.pid.is_none()).count() as f64)),
-    metric("pgwake_unread_slots_capped", NONE, "1 if pgwake_unread_slots stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(pins(b, PinKind::Slot)?.count() >= bounds::PINS)),
+    metric("pgwake_prepared_transactions", NONE, "Prepared transactions that were neither committed nor rolled back.").of_backlog(|b| pins(b, VacuumBlockerKind::Prepared).map(|all| all.count() as f64)),
+    metric("pgwake_prepared_transactions_capped", NONE, "1 if pgwake_prepared_transactions stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(pins(b, VacuumBlockerKind::Prepared)?.count() >= bounds::PINS)),
+    metric("pgwake_unread_slots", NONE, "Replication slots that nobody reads, but that make the server keep WAL or dead rows.").of_backlog(|b| Some(pins(b, VacuumBlockerKind::Slot)?.filter(|p| p.pid.is_none()).count() as f64)),
+    metric("pgwake_unread_slots_capped", NONE, "1 if pgwake_unread_slots stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(pins(b, VacuumBlockerKind::Slot)?.count() >= bounds::PINS)),
     metric("pgwake_jobs", STATE, "Jobs by state. Counting stops at a limit, see pgwake_jobs_capped."),
     metric("pgwake_jobs_capped", STATE, "1 if there may be more jobs than pgwake_jobs says, because the count stopped at its limit or row security hides rows."),
     metric("pgwake_expired_leases", QUEUE, "Running jobs whose lease has expired."),
     metric("pgwake_expired_leases_capped", QUEUE, "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
-    metric("pgwake_oldest_ready_job_age_seconds", QUEUE, "Age of the oldest ready job, or 0 if none is ready.").of(|s| s.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0))),
-    metric("pgwake_next_scheduled_seconds", QUEUE, "Time until the next scheduled job is due. Missing if none is scheduled.").of(|s| flat(&s.next_scheduled)),
-    metric("pgwake_arrived_jobs_per_second", QUEUE, "New jobs per second, estimated from the id sequence.").of(|s| s.flow.arrived.current().copied()),
-    metric("pgwake_done_jobs_per_second", QUEUE, "Finished jobs per second, an estimate.").of(|s| s.flow.done.current().copied()),
-    metric("pgwake_workers_alive", QUEUE, "Workers with a heartbeat in the last 15 s.").of(|s| Some(alive(s)?.count() as f64)),
-    metric("pgwake_workers_waiting_for_budget", QUEUE, "Workers that have used up their budget of jobs and wait for the next period.").of(|s| Some(alive(s)?.filter(|w| w.budget == BudgetState::Waiting).count() as f64)),
-    metric("pgwake_holders", QUEUE, "Workers that hold a lease, among the leases that were read.").of(|s| s.holders.current().map(|h| h.len() as f64)),
-    metric("pgwake_claim_error_ratio", QUEUE, "Share of claims in the last minute that the server refused. Missing without claims.").of(|s| flat(&s.vitals.claim_errors)),
-    metric("pgwake_claim_success_rate", QUEUE, "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.").of(|s| flat(&s.vitals.claim_success)),
-    metric("pgwake_claim_p99_seconds", QUEUE, "How long the statement that claims jobs takes, p99 of the slowest worker.").of(|s| flat(&s.vitals.claim_p99_ms).map(|ms| ms / 1e3)),
-    metric("pgwake_reconnect_recovery_seconds", QUEUE, "Time from a lost LISTEN connection to the end of the scan for missed jobs, p95 of the slowest worker.").of(|s| flat(&s.vitals.recovery_p95)),
-    metric("pgwake_fallback_ratio", QUEUE, "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs.").of(|s| flat(&s.vitals.fallback_share)),
+    metric("pgwake_oldest_ready_job_age_seconds", QUEUE, "Age of the oldest ready job, or 0 if none is ready.").with_value(|s| s.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0))),
+    metric("pgwake_next_scheduled_seconds", QUEUE, "Time until the next scheduled job is due. Missing if none is scheduled.").with_value(|s| flat(&s.next_scheduled)),
+    metric("pgwake_arrived_jobs_per_second", QUEUE, "New jobs per second, estimated from the id sequence.").with_value(|s| s.flow.arrived.current().copied()),
+    metric("pgwake_done_jobs_per_second", QUEUE, "Finished jobs per second, an estimate.").with_value(|s| s.flow.done.current().copied()),
+    metric("pgwake_workers_alive", QUEUE, "Workers with a heartbeat in the last 15 s.").with_value(|s| Some(alive(s)?.count() as f64)),
+    metric("pgwake_workers_waiting_for_budget", QUEUE, "Workers that have used up their budget of jobs and wait for the next period.").with_value(|s| Some(alive(s)?.filter(|w| w.budget == BudgetState::Waiting).count() as f64)),
+    metric("pgwake_holders", QUEUE, "Workers that hold a lease, among the leases that were read.").with_value(|s| s.holders.current().map(|h| h.len() as f64)),
+    metric("pgwake_claim_error_ratio", QUEUE, "Share of claims in the last minute that the server refused. Missing without claims.").with_value(|s| flat(&s.vitals.claim_errors)),
+    metric("pgwake_claim_success_rate", QUEUE, "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.").with_value(|s| flat(&s.vitals.claim_success)),
+    metric("pgwake_claim_p99_seconds", QUEUE, "How long the statement that claims jobs takes, p99 of the slowest worker.").with_value(|s| flat(&s.vitals.claim_p99_ms).map(|ms| ms / 1e3)),
+    metric("pgwake_reconnect_recovery_seconds", QUEUE, "Time from a lost LISTEN connection to the end of the scan for missed jobs, p95 of the slowest worker.").with_value(|s| flat(&s.vitals.recovery_p95)),
+    metric("pgwake_fallback_ratio", QUEUE, "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs.").with_value(|s| flat(&s.vitals.fallback_share)),
     metric("pgwake_worker_jobs_total", &["queue", "outcome"], "Jobs by outcome, as reported by workers since this exporter started. Missing until reports can be read."),
     metric("pgwake_worker_claims_total", &["queue", "outcome"], "Claims by outcome, as reported by workers since this exporter started. Missing until reports can be read."),
     metric("pgwake_worker_found_total", &["queue", "reason"], "Jobs by the kind of scan that found them, since this exporter started."),
     metric("pgwake_worker_reconnects_total", QUEUE, "LISTEN connections that workers lost since this exporter started."),
-    metric("pgwake_table_locks", QUEUE, "Sessions that hold or wait for a lock on the table that blocks claims or reads, up to 20.").of(|s| s.evidence.table_locks.current().map(|l| l.len() as f64)),
-    metric("pgwake_due_rows_locked", QUEUE, "Due rows that other sessions have locked, in a small sample. Only measured while due jobs keep waiting.").of(|s| s.evidence.locked_rows.current().map(|l| l.locked() as f64)),
+    metric("pgwake_table_locks", QUEUE, "Sessions that hold or wait for a lock on the table that blocks claims or reads, up to 20.").with_value(|s| s.evidence.table_locks.current().map(|l| l.len() as f64)),
+    metric("pgwake_due_rows_locked", QUEUE, "Due rows that other sessions have locked, in a small sample. Only measured while due jobs keep waiting.").with_value(|s| s.evidence.locked_rows.current().map(|l| l.locked() as f64)),
     metric("pgwake_table_bytes", QUEUE, "Size of the table, including TOAST.").of_backlog(|b| b.table.current().map(|t| t.table_bytes as f64)),
     metric("pgwake_index_bytes", QUEUE, "Size of all indexes of the table.").of_backlog(|b| b.table.current().map(|t| t.index_bytes as f64)),
     metric("pgwake_live_rows", QUEUE, "Live rows, estimated by the server's statistics.").of_backlog(|b| b.table.current()?.live.map(|n| n as f64)),

@@ -12,7 +12,7 @@ use std::time::Duration;
 pub use families::{FAMILIES, Family};
 
 use crate::config::Thresholds;
-use crate::diagnosis::Boards;
+use crate::diagnosis::Tracker;
 use crate::model::{Backlog, Counters, Event, Link, Listen, QueueFacts, Sample, Server, WorkerRow};
 
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -65,7 +65,7 @@ impl WorkerTotals {
 
 #[derive(Debug, Default)]
 pub struct Exporter {
-    boards: Boards,
+    tracker: Tracker,
     server: Option<Server>,
     queues: BTreeMap<String, QueueData>,
     samples: u64,
@@ -77,7 +77,7 @@ pub struct Exporter {
 impl Exporter {
     /// `fallback_s` is the fallback interval of the workers, in seconds.
     pub fn new(limits: Thresholds, fallback_s: f64) -> Self {
-        Self { boards: Boards::new(limits, fallback_s), ..Self::default() }
+        Self { tracker: Tracker::new(limits, fallback_s), ..Self::default() }
     }
 
     pub fn add(&mut self, event: Event, mono: Duration) {
@@ -94,7 +94,7 @@ impl Exporter {
                 self.server = None;
             }
             Event::Sample(sample) => {
-                drop(self.boards.observe(&sample, None));
+                drop(self.tracker.observe(&sample, None));
                 let queue = self.queues.entry(sample.queue.clone()).or_default();
                 if let Some(rows) = sample.workers.current() {
                     queue.totals.add(rows, queue.sample.as_ref().map(|(s, _)| s.taken_at));
@@ -103,7 +103,7 @@ impl Exporter {
                 self.samples += 1;
             }
             Event::Backlog(backlog) => {
-                self.boards.set_backlog(*backlog);
+                self.tracker.set_backlog(*backlog);
             }
             Event::Listen(listen) => {
                 self.listening = match listen {
@@ -131,7 +131,7 @@ impl Exporter {
     fn fresh(&self, mono: Duration) -> impl Iterator<Item = (&String, &Sample)> {
         self.queues.iter().filter_map(move |(name, queue)| {
             let (sample, arrived) = queue.sample.as_ref()?;
-            let longest = self.boards.facts(sample).longest_pause_s();
+            let longest = self.tracker.facts(sample).longest_pause_s();
             (mono.saturating_sub(*arrived).as_secs_f64() <= longest).then_some((name, sample))
         })
     }
@@ -140,7 +140,7 @@ impl Exporter {
     fn backlog<'a>(&'a self, sample: &'a Sample) -> Option<&'a Backlog> {
         let longest = |b: &Backlog| b.interval_ms as f64 / 1e3 * 2.5;
         let age = |b: &Backlog| (sample.taken_at - b.taken_at).as_seconds_f64();
-        self.boards.facts(sample).backlog.filter(|b| age(b) <= longest(b))
+        self.tracker.facts(sample).backlog.filter(|b| age(b) <= longest(b))
     }
 
     pub fn text(&self, mono: Duration) -> String {

@@ -141,8 +141,8 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
 
 /// Alerts of the server are the same for every queue, so they appear once and without a queue.
 fn add_alerts(page: &mut Page, x: &Exporter, s: &Sample, is_first: bool) {
-    let facts = x.boards.facts(s);
-    for (alert, state) in x.boards.alerts(&s.queue) {
+    let facts = x.tracker.facts(s);
+    for (alert, state) in x.tracker.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);
         if is_of_server && !is_first {
             continue;

@@ -19,9 +19,9 @@ use tokio_postgres::config::{SslMode, SslNegotiation};
 use tokio_postgres::{Config, NoTls, SimpleQueryMessage};
 
 use super::conninfo::{ChannelBinding, Conninfo, Endpoint, Host, TargetSessionAttrs};
-use super::error::{Error, connect_hint, loss_of};
+use super::error::{Error, connect_hint, error_details};
 use super::session_settings;
-use crate::model::Loss;
+use crate::model::ErrorDetails;
 use crate::text::clean;
 use start::{Encryption, allowed_encryption, log_in, start_over_tcp};
 pub(super) use start::{Messages, Started};
@@ -257,7 +257,7 @@ async fn ensure_wanted(mut started: Started, wanted: TargetSessionAttrs) -> Resu
         },
     };
     let rows = answer.map_err(|e| {
-        let loss = loss_of(&e);
+        let loss = error_details(&e);
         Failure { sqlstate: loss.sqlstate, ..Failure::new(FailureKind::Lost, loss.message) }
     })?;
     let row = rows.iter().find_map(|m| match m {
@@ -300,7 +300,7 @@ fn connect_error(conninfo: &Conninfo, mut failures: Vec<(String, Failure)>) -> E
             each.collect::<Vec<_>>().join("; ")
         }
     };
-    let loss = Loss { sqlstate, message: conninfo.hide_logins(message) };
+    let loss = ErrorDetails { sqlstate, message: conninfo.hide_logins(message) };
     let hint = connect_hint(&loss, conninfo);
     Error::Connect { address: conninfo.address(), hint, loss, needs_password }
 }

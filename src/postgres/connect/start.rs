@@ -13,7 +13,7 @@ use tokio_postgres::{AsyncMessage, Client, Config, NoTls};
 
 use super::{Failure, FailureKind};
 use crate::postgres::conninfo::{self, Conninfo, Endpoint, Host};
-use crate::postgres::error::loss_of;
+use crate::postgres::error::error_details;
 use crate::postgres::tls;
 
 pub(in crate::postgres) type Messages =
@@ -76,7 +76,7 @@ where
 }
 
 fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
-    let loss = loss_of(e);
+    let loss = error_details(e);
     if loss.message.starts_with("error performing TLS handshake")
         && let Some(why) = e.source().and_then(|inner| inner.downcast_ref::<io::Error>())
     {

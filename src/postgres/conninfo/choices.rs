@@ -1,7 +1,7 @@
 //! Keywords that accept only a few values, such as sslmode.
 
 use super::settings::{ConninfoError, Settings, err};
-use crate::model::words;
+use crate::model::text_enum;
 use crate::text::clean;
 
 /// The value of a keyword, one of `all`. `word` is how it's written.
@@ -22,7 +22,7 @@ pub(super) fn choose<T: Copy>(
     err(format!("{} \"{}\" isn't one of {}", s.locate(keyword), clean(text), words.join(", ")))
 }
 
-words! {
+text_enum! {
     word:
     /// libpq's sslmode. Manual: "SSL Support", table of modes.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,7 +41,7 @@ words! {
     }
 }
 
-words! {
+text_enum! {
     word:
     /// Binding of the password exchange to the TLS session.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +52,7 @@ words! {
     }
 }
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum TargetSessionAttrs {
@@ -64,7 +64,7 @@ words! {
     }
 }
 
-words! {
+text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum TlsVersion {

@@ -62,7 +62,7 @@ pub(super) fn group_by_type(types: &Types, rows: &str, more: &str) -> String {
     format!(
         "select md5(s.kind), {}, count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue){more}\n\
          from ({rows}) s\ngroup by s.kind\norder by 3 desc, 2\nlimit $2",
-        types.shown("s.kind", NAME),
+        types.excerpt("s.kind", NAME),
     )
 }
 
@@ -71,8 +71,8 @@ pub(super) fn group_by_cause(types: &Types, failed: &str) -> String {
     format!(
         "select {}, count(*), count(distinct s.kind), {}, min(s.ended), max(s.ended), (sum(count(*)) over ())::int8\n\
          from (select {} as cause, f.kind, f.ended from (\n{failed}\n) f) s\ngroup by s.cause\norder by 2 desc, s.cause\nlimit $2",
-        types.shown("s.cause", NAME),
-        types.shown("min(s.kind)", NAME),
+        types.excerpt("s.cause", NAME),
+        types.excerpt("min(s.kind)", NAME),
         cause("f.error"),
     )
 }
@@ -188,8 +188,8 @@ impl LibraryBuilder<'_> {
     }
 
     /// $1 id.
-    pub(super) fn shown(&self) -> String {
-        let id = self.types.shown(&self.id(), ID);
+    pub(super) fn find_to_change(&self) -> String {
+        let id = self.types.excerpt(&self.id(), ID);
         let shown = shown_job(&id, &self.version());
         let relation = self.p.relation();
         let select =
@@ -229,7 +229,7 @@ impl LibraryBuilder<'_> {
                 };
                 format!(
                     "    (select {shown}, ({error})::text as error\n     from {rows}{also}{order} limit $1)",
-                    shown = shown_job(&self.types.shown(&self.id(), ID), &self.version()),
+                    shown = shown_job(&self.types.excerpt(&self.id(), ID), &self.version()),
                     error = self.l.job.error.as_deref().unwrap_or("null"),
                     rows = self.rows(source),
                 )

@@ -37,7 +37,7 @@ impl LibraryBuilder<'_> {
             locked_rows: self.locked_rows(missing),
             change: JobAction::ALL.map(|action| self.change(action)),
             matching: JobAction::ALL.map(|action| self.matching(action, missing)),
-            shown: self.shown(),
+            find_to_change: self.find_to_change(),
             claimable: self.claimable(missing),
             by_type: JobState::ALL.map(|state| self.by_type(state, missing)),
             causes: self.causes(missing),
@@ -132,7 +132,7 @@ impl LibraryBuilder<'_> {
 
     pub(super) fn text(&self, expression: Option<&String>, characters: u32) -> String {
         let text = expression.map_or_else(|| "null::text".to_owned(), |e| format!("({e})::text"));
-        self.types.shown(&text, characters)
+        self.types.excerpt(&text, characters)
     }
 
     pub(super) fn id(&self) -> String {
@@ -179,7 +179,7 @@ impl LibraryBuilder<'_> {
     /// The queue's name, if [`LibraryBuilder::kind`] contains it.
     pub(super) fn queue_of_kind(&self) -> String {
         match (&self.l.job.queue, &self.l.job.kind) {
-            (Some(queue), Some(kind)) if queue != kind => self.types.shown(&self.queue(), NAME),
+            (Some(queue), Some(kind)) if queue != kind => self.types.excerpt(&self.queue(), NAME),
             _ => "null::text".to_owned(),
         }
     }
@@ -280,10 +280,10 @@ impl LibraryBuilder<'_> {
         }
         let lease = format!(
             "{id}, {token}, {holder}, {kind}, {until}, {attempts}, {max}, {queue}, {started}, {expiries} as expiries",
-            id = self.types.shown(&self.id(), ID),
-            token = self.types.shown(&self.token(), ID),
+            id = self.types.excerpt(&self.id(), ID),
+            token = self.types.excerpt(&self.token(), ID),
             holder = self.text(Some(&self.l.lease.holder), NAME),
-            kind = self.types.shown(&self.kind(), NAME),
+            kind = self.types.excerpt(&self.kind(), NAME),
             until = self.finite(Some(&self.l.lease.until)),
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             max = Self::whole(self.l.job.max_attempts.as_ref()),
@@ -381,7 +381,7 @@ impl LibraryBuilder<'_> {
         format!(
             "{id} as id, {kind} as kind, {due} as due, {attempts} as attempts, {max} as most, {holder} as holder, {error} as error, \
              {expiries} as expiries",
-            id = self.types.shown(&self.id(), ID),
+            id = self.types.excerpt(&self.id(), ID),
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             max = Self::whole(self.l.job.max_attempts.as_ref()),
             holder = self.text(Some(&self.l.lease.holder), NAME),
@@ -415,7 +415,7 @@ impl LibraryBuilder<'_> {
                  from {rows} and ($4::text is null or $4::text = '{word}'){order} limit $1) b\n \
                  where {matches}\n limit $3)",
                 word = state.word(),
-                begins = self.types.shown("b.kind", NAME),
+                begins = self.types.excerpt("b.kind", NAME),
                 listed = self.listed(&self.kind(), &self.finite(Some(due)), NAME),
                 error = job.error.as_deref().unwrap_or("null"),
                 order = self.order_by(source, state, missing),
@@ -531,7 +531,7 @@ impl LibraryBuilder<'_> {
             "pgwake_state as state, {listed}, {status} as status, {key} as key, {created} as created, {finished} as finished, \
              case when pgwake_state = 'running' then {until} end as until, {payload}, {run_at} as run_at, {started} as started",
             listed = self.listed(
-                &self.types.shown(&self.kind(), NAME),
+                &self.types.excerpt(&self.kind(), NAME),
                 &self.finite(Some(&self.l.job.run_at)),
                 ERROR
             ),

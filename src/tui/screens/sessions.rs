@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::diagnosis::describe_notify_lock;
-use crate::model::{Pin, PinKind, Sample, Session, SessionMark, Trouble};
+use crate::model::{Sample, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind};
 use crate::text::{age, bytes_count, count, counted, fit, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
@@ -125,7 +125,7 @@ fn title(ui: Ui<'_>, listed: usize) -> Vec<Piece> {
 pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
     let s = match &line.held {
         Held::Session(s) => s,
-        Held::Pin(p) => return pin_reason(p, line),
+        Held::VacuumBlocker(p) => return pin_reason(p, line),
     };
     let has = |m| s.marks.contains(&m);
     let (text, role) = if has(SessionMark::NotReading) {
@@ -156,17 +156,17 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
     (text.to_owned(), role)
 }
 
-fn pin_reason(p: &Pin, line: &SessionLine) -> (String, Role) {
+fn pin_reason(p: &VacuumBlocker, line: &SessionLine) -> (String, Role) {
     let (text, role) = match p.kind {
-        PinKind::Prepared if line.behind > 0 => {
+        VacuumBlockerKind::Prepared if line.behind > 0 => {
             return (format!("✖ prepared, blocks {}", count(line.behind as u64)), Role::Critical);
         }
-        PinKind::Prepared => ("▲ prepared, not ended", Role::Warn),
+        VacuumBlockerKind::Prepared => ("▲ prepared, not ended", Role::Warn),
         _ if line.is_oldest => ("▲ oldest snapshot", Role::Warn),
-        PinKind::Slot if p.pid.is_none() => ("▲ unused slot", Role::Warn),
-        PinKind::Slot => ("● slot", Role::Dim),
-        PinKind::Standby => ("● standby", Role::Dim),
-        PinKind::Session => ("▲ old snapshot", Role::Warn),
+        VacuumBlockerKind::Slot if p.pid.is_none() => ("▲ unused slot", Role::Warn),
+        VacuumBlockerKind::Slot => ("● slot", Role::Dim),
+        VacuumBlockerKind::Standby => ("● standby", Role::Dim),
+        VacuumBlockerKind::Session => ("▲ old snapshot", Role::Warn),
     };
     (text.to_owned(), role)
 }
@@ -200,7 +200,7 @@ fn row(ui: Ui<'_>, line: &SessionLine, w: &[usize]) -> Vec<Vec<Piece>> {
     let hidden = |t: Option<&String>| t.map_or("—".to_owned(), Clone::clone);
     let s = match &line.held {
         Held::Session(s) => s,
-        Held::Pin(p) => {
+        Held::VacuumBlocker(p) => {
             let pid = p.pid.map_or_else(|| "none".to_owned(), |pid| pid.to_string());
             let lasted = p.seconds.map_or_else(|| "—".to_owned(), age);
             let keeps = [

@@ -198,7 +198,7 @@ fn draw_lanes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 }
 
 /// Symbol, colour and meaning of what a worker does.
-fn look(cell: Cell) -> (&'static str, Role, &'static str) {
+fn legend_entry(cell: Cell) -> (&'static str, Role, &'static str) {
     match cell {
         Cell::Unknown => (" ", Role::Dim, ""),
         Cell::Asleep => ("z", Role::Dim, "asleep"),
@@ -213,7 +213,7 @@ fn look(cell: Cell) -> (&'static str, Role, &'static str) {
 
 fn push_cells(ui: Ui<'_>, line: &mut Vec<Piece>, cells: &[Cell]) {
     for run in cells.chunk_by(|a, b| a == b) {
-        let (symbol, role, _) = look(run[0]);
+        let (symbol, role, _) = legend_entry(run[0]);
         line.push(ui.piece(symbol.repeat(run.len()), role));
     }
 }
@@ -229,7 +229,7 @@ fn draw_legend(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         Cell::Asleep,
         Cell::Gone,
     ] {
-        let (symbol, role, meaning) = look(cell);
+        let (symbol, role, meaning) = legend_entry(cell);
         let entry = [ui.piece(format!(" {symbol} "), role), ui.piece(format!("{meaning} "), Role::Dim)];
         if paint::pieces_width(&pieces) + paint::pieces_width(&entry)
             <= usize::from(area.width.saturating_sub(4))

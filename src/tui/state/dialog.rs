@@ -121,7 +121,7 @@ impl Dialog {
             Self::Worker(_) => close_on_any_leave(key),
             Self::Session(line) if is(Action::Copy) => match &line.held {
                 Held::Session(s) => Outcome::Copy("the pid", s.pid.to_string()),
-                Held::Pin(p) => Outcome::Copy("the name", p.name.clone()),
+                Held::VacuumBlocker(p) => Outcome::Copy("the name", p.name.clone()),
             },
             Self::Job(view) => job_key(view, key, keys),
             Self::Session(_) if is(Action::CancelQuery) || is(Action::Terminate) => Outcome::CloseAndHandle,

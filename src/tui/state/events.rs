@@ -211,7 +211,7 @@ fn tone(event: &Event) -> Tone {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Loss, Phases};
+    use crate::model::{ErrorDetails, Phases};
 
     fn now(s: u64) -> Now {
         Now { mono: Duration::from_secs(s), wall: DateTime::UNIX_EPOCH + Duration::from_secs(s) }
@@ -237,7 +237,8 @@ mod tests {
     #[test]
     fn lost_connections_are_logged_with_sqlstate_and_duration() {
         let mut log = Log::default();
-        let loss = Loss { sqlstate: Some("57P01".into()), message: "terminating connection".into() };
+        let loss =
+            ErrorDetails { sqlstate: Some("57P01".into()), message: "terminating connection".into() };
         log.record(&Event::Listen(Listen::Down { loss, up_ms: 7_980_000 }), now(1));
         let phases = Phases { connected_ms: 500, listening_ms: 800 };
         let up = Listen::Up { pid: 7, channels: vec!["c".into()], phases, again: true };

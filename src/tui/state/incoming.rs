@@ -17,7 +17,7 @@ pub(super) fn on_link(world: &mut World, link: Link, now: Now) {
     match link {
         Link::Up(server) => {
             for facts in &server.queues {
-                world.queue_mut(&facts.name);
+                world.queue_or_insert(&facts.name);
             }
             world.server = Some(*server);
             world.link = LinkState::Up;
@@ -60,7 +60,7 @@ pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
 
 /// Updates the alerts of a queue with its next sample. Changes go to the log; a new alert also rings the bell if configured.
 pub(super) fn on_alerts(app: &mut App, sample: &Sample, now: Now) -> Option<Intent> {
-    let queue = app.world.queue_mut(&sample.queue);
+    let queue = app.world.queue_or_insert(&sample.queue);
     let heard = queue.series.heard(now.mono);
     let backlog = queue.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
     let facts = Facts::new(sample, backlog, &app.setup.thresholds, app.setup.fallback_s);
@@ -99,7 +99,8 @@ pub(super) fn on_sample(world: &mut World, sample: Sample, now: Now) {
         _ => None,
     };
     let sample = Arc::new(sample);
-    let before = world.queue_mut(&sample.queue).add_sample(Arc::clone(&sample), now.mono, listens_since);
+    let before =
+        world.queue_or_insert(&sample.queue).add_sample(Arc::clone(&sample), now.mono, listens_since);
     log_expired(world, before.as_deref(), &sample, now);
 }
 

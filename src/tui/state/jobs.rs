@@ -107,7 +107,7 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
         Event::Backlog(backlog) => {
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
-            app.world.queue_mut(&name).backlog = Some((Arc::new(*backlog), now.mono));
+            app.world.queue_or_insert(&name).backlog = Some((Arc::new(*backlog), now.mono));
             arrange(app, List::Types);
             arrange(app, List::Causes);
             arrange(app, List::Sessions);

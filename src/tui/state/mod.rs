@@ -266,7 +266,7 @@ impl App {
         let queue = self.queue().unwrap_or(&nothing);
         headline::diagnose(&Evidence {
             facts: self.finding_facts(now),
-            board: &queue.alerts,
+            alerts: &queue.alerts,
             series: &queue.series,
             link: &world.link,
             mono: self.shown_now(now).mono,
@@ -278,12 +278,12 @@ impl App {
     }
 
     pub fn read_only(&self) -> Option<String> {
-        self.setup.read_only.clone().or_else(|| self.world.server_refusal())
+        self.setup.read_only.clone().or_else(|| self.world.read_only_reason())
     }
 
     /// Reason why no queue can be changed right now, if there is one.
     pub fn refusal(&self) -> Option<String> {
-        self.connection_refusal().or_else(|| self.world.server_refusal())
+        self.connection_refusal().or_else(|| self.world.read_only_reason())
     }
 
     /// Reason why nothing at all can be sent, if there is one. A server that accepts no writes still ends sessions.

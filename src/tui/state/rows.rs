@@ -125,20 +125,20 @@ impl Row for SessionLine {
     const COLUMNS: &'static [Column<Self>] = &[
         fixed("pid", 7, true, 0).by(|line| match &line.held {
             Held::Session(s) => number(f64::from(s.pid)),
-            Held::Pin(p) => number(f64::from(p.pid?)),
+            Held::VacuumBlocker(p) => number(f64::from(p.pid?)),
         }),
         fixed("why", 21, false, 0),
         fixed("transaction", 11, true, 1).by(|line| match &line.held {
             Held::Session(s) => number(s.transaction_age?),
-            Held::Pin(p) => number(p.seconds?),
+            Held::VacuumBlocker(p) => number(p.seconds?),
         }),
         growing("application", 12, 30, 0).by(|line| match &line.held {
             Held::Session(s) => text(&s.application),
-            Held::Pin(p) => text(&p.name),
+            Held::VacuumBlocker(p) => text(&p.name),
         }),
         fixed("state", 19, false, 2).by(|line| match &line.held {
             Held::Session(s) => text(s.state.as_ref()?),
-            Held::Pin(p) => text(&p.about),
+            Held::VacuumBlocker(p) => text(&p.about),
         }),
         growing("user", 8, 16, 4).by(|line| text(&line.session()?.user)),
         growing("wait", 12, 24, 5),
@@ -155,7 +155,7 @@ impl Row for SessionLine {
                 let (state, query) = (s.state.as_deref(), s.query.as_deref());
                 vec![&s.user, &s.application, state.unwrap_or(""), query.unwrap_or("")]
             }
-            Held::Pin(p) => vec![&p.name, &p.about],
+            Held::VacuumBlocker(p) => vec![&p.name, &p.about],
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use super::App;
 use super::selection::RowKey;
-use crate::model::{Pin, PinKind, Session, SessionMark};
+use crate::model::{Session, SessionMark, VacuumBlocker, VacuumBlockerKind};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Held {
     Session(Box<Session>),
     /// A prepared transaction, a slot, a standby, or a session that's only listed for its old snapshot.
-    Pin(Box<Pin>),
+    VacuumBlocker(Box<VacuumBlocker>),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -26,21 +26,21 @@ impl SessionLine {
     pub fn key(&self) -> RowKey {
         match &self.held {
             Held::Session(s) => RowKey::new(s.pid),
-            Held::Pin(p) => pin_key(p),
+            Held::VacuumBlocker(p) => pin_key(p),
         }
     }
 
     pub fn session(&self) -> Option<&Session> {
         match &self.held {
             Held::Session(s) => Some(s),
-            Held::Pin(_) => None,
+            Held::VacuumBlocker(_) => None,
         }
     }
 }
 
-fn pin_key(p: &Pin) -> RowKey {
+fn pin_key(p: &VacuumBlocker) -> RowKey {
     match (p.kind, p.pid) {
-        (PinKind::Session, Some(pid)) => RowKey::new(pid),
+        (VacuumBlockerKind::Session, Some(pid)) => RowKey::new(pid),
         _ => RowKey { id: p.name.clone(), token: format!("{:?}", p.kind) },
     }
 }
@@ -51,14 +51,16 @@ const OLD_XIDS: i64 = 10_000;
 /// Builds the default order: first what holds up others or due jobs, each with its waiters below it, then sessions that hold up
 /// notifications, the other sessions, and snapshots without a session. A session that waits for several others is listed below the
 /// first one.
-fn build_tree(sessions: &[Session], pins: &[Pin]) -> Vec<SessionLine> {
+fn build_tree(sessions: &[Session], pins: &[VacuumBlocker]) -> Vec<SessionLine> {
     let oldest = pins.iter().find(|p| p.xids.is_some_and(|n| n >= OLD_XIDS)).map(pin_key);
     let listed = |pid: i32| sessions.iter().position(|s| s.pid == pid);
-    let others: Vec<&Pin> = pins
+    let others: Vec<&VacuumBlocker> = pins
         .iter()
         .filter(|p| match (p.kind, p.pid) {
-            (PinKind::Session, Some(pid)) => listed(pid).is_none() && oldest == Some(RowKey::new(pid)),
-            (PinKind::Session, None) => false,
+            (VacuumBlockerKind::Session, Some(pid)) => {
+                listed(pid).is_none() && oldest == Some(RowKey::new(pid))
+            }
+            (VacuumBlockerKind::Session, None) => false,
             _ => true,
         })
         .collect();
@@ -67,7 +69,7 @@ fn build_tree(sessions: &[Session], pins: &[Pin]) -> Vec<SessionLine> {
         let pid = lock.by.iter().find(|pid| **pid != s.pid && listed(**pid).is_some());
         pid.map(RowKey::new).or_else(|| {
             let gid = lock.prepared.as_ref()?;
-            let pin = others.iter().find(|p| p.kind == PinKind::Prepared && p.name == *gid)?;
+            let pin = others.iter().find(|p| p.kind == VacuumBlockerKind::Prepared && p.name == *gid)?;
             Some(pin_key(pin))
         })
     };
@@ -89,7 +91,8 @@ fn build_tree(sessions: &[Session], pins: &[Pin]) -> Vec<SessionLine> {
     for i in first {
         tree.session(i, 0);
     }
-    let (held, idle): (Vec<&&Pin>, Vec<&&Pin>) = others.iter().partition(|p| has_waiters(&pin_key(p)));
+    let (held, idle): (Vec<&&VacuumBlocker>, Vec<&&VacuumBlocker>) =
+        others.iter().partition(|p| has_waiters(&pin_key(p)));
     for p in held {
         tree.pin(p);
     }
@@ -133,8 +136,8 @@ impl Tree<'_> {
         self.below(&RowKey::new(self.sessions[i].pid), at, depth);
     }
 
-    fn pin(&mut self, p: &Pin) {
-        let at = self.push(Held::Pin(Box::new(p.clone())), 0);
+    fn pin(&mut self, p: &VacuumBlocker) {
+        let at = self.push(Held::VacuumBlocker(Box::new(p.clone())), 0);
         self.below(&pin_key(p), at, 0);
     }
 
@@ -164,7 +167,7 @@ mod tests {
         Session { pid, lock, ..Session::default() }
     }
 
-    fn shown(lines: &[SessionLine]) -> Vec<(i32, usize, usize)> {
+    fn outline(lines: &[SessionLine]) -> Vec<(i32, usize, usize)> {
         lines.iter().map(|l| (l.session().map_or(0, |s| s.pid), l.depth, l.behind)).collect()
     }
 
@@ -173,28 +176,33 @@ mod tests {
         let all =
             [session(1, &[]), session(2, &[3]), session(3, &[4]), session(4, &[]), session(5, &[9, 4])];
         assert_eq!(
-            shown(&build_tree(&all, &[])),
+            outline(&build_tree(&all, &[])),
             [(4, 0, 3), (3, 1, 1), (2, 2, 0), (5, 1, 0), (1, 0, 0)],
             "pid 9 is not listed: 5 stands below 4"
         );
         let holds_due_jobs = Session { marks: vec![SessionMark::Blocking], ..session(2, &[]) };
-        assert_eq!(shown(&build_tree(&[session(1, &[]), holds_due_jobs], &[])), [(2, 0, 0), (1, 0, 0)]);
+        assert_eq!(outline(&build_tree(&[session(1, &[]), holds_due_jobs], &[])), [(2, 0, 0), (1, 0, 0)]);
     }
 
     #[test]
     fn a_circle_of_waits_is_shown_once_and_ends() {
         let all = [session(1, &[2]), session(2, &[1]), session(3, &[3])];
-        assert_eq!(shown(&build_tree(&all, &[])).len(), 3);
+        assert_eq!(outline(&build_tree(&all, &[])).len(), 3);
     }
 
     #[test]
     fn a_prepared_transaction_has_its_waiters_below_it() {
         let mut waiter = session(7, &[]);
         waiter.lock = Some(LockWait { prepared: Some("p".into()), ..LockWait::default() });
-        let pin = Pin { kind: PinKind::Prepared, name: "p".into(), ..Pin::default() };
-        let slot = Pin { kind: PinKind::Slot, name: "s".into(), ..Pin::default() };
+        let pin = VacuumBlocker {
+            kind: VacuumBlockerKind::Prepared,
+            name: "p".into(),
+            ..VacuumBlocker::default()
+        };
+        let slot =
+            VacuumBlocker { kind: VacuumBlockerKind::Slot, name: "s".into(), ..VacuumBlocker::default() };
         let out = build_tree(&[waiter], &[slot, pin.clone()]);
-        assert_eq!(shown(&out), [(0, 0, 1), (7, 1, 0), (0, 0, 0)]);
+        assert_eq!(outline(&out), [(0, 0, 1), (7, 1, 0), (0, 0, 0)]);
         assert_eq!(out[0].key(), pin_key(&pin));
     }
 }

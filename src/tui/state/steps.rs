@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::{App, Screen};
-use crate::model::{Moment, Moments, Now, ScanReason, Step, Wake, Who};
+use crate::model::{Moments, Now, ScanReason, Step, TimedStep, Wake, Who};
 use crate::text::{count, counted};
 
 /// Steps that are kept of each worker.
@@ -64,7 +64,7 @@ impl Line {
 /// The newest steps on one queue.
 #[derive(Clone, Debug, Default)]
 pub struct Steps {
-    lanes: BTreeMap<Who, VecDeque<Moment>>,
+    lanes: BTreeMap<Who, VecDeque<TimedStep>>,
     /// How long jobs waited for their claim, in milliseconds: found by a wake-up, and by the timer.
     waits: [VecDeque<f64>; 2],
 }
@@ -87,7 +87,7 @@ impl Steps {
     /// Adds wake-ups that arrived in this program.
     pub(super) fn add_heard(&mut self, at: DateTime<Utc>, wake: &Wake) {
         let lane = self.lanes.entry(Who::Dashboard).or_default();
-        push(lane, Moment { at, step: Step::Heard(wake.count) });
+        push(lane, TimedStep { at, step: Step::Heard(wake.count) });
     }
 
     pub fn add(&mut self, new: Moments) {
@@ -129,7 +129,7 @@ impl Steps {
         self.lanes.values().any(|lane| lane.back().is_some_and(|m| m.at >= since))
     }
 
-    fn between(&self, from: DateTime<Utc>, to: DateTime<Utc>) -> impl Iterator<Item = (&Who, &Moment)> {
+    fn between(&self, from: DateTime<Utc>, to: DateTime<Utc>) -> impl Iterator<Item = (&Who, &TimedStep)> {
         let lanes = self.lanes.iter();
         lanes.flat_map(move |(who, lane)| {
             let first = lane.partition_point(|m| m.at < from);
@@ -140,7 +140,7 @@ impl Steps {
     /// Jobs that producers committed in each column, or wake-ups that arrived here.
     pub fn counts(&self, who: &Who, edges: &[DateTime<Utc>]) -> Vec<u64> {
         let lane = self.lanes.get(who);
-        let number = |moment: &Moment| match moment.step {
+        let number = |moment: &TimedStep| match moment.step {
             Step::Committed { jobs: n, .. } | Step::Heard(n) => n,
             _ => 0,
         };
@@ -195,7 +195,7 @@ impl Steps {
         });
         let Some((worker, lane, done)) = ends.max_by_key(|(_, _, done)| done.at) else { return Vec::new() };
         let Step::Finished { id: Some(job), .. } = &done.step else { return Vec::new() };
-        let is_claim = |m: &&Moment| matches!(&m.step, Step::Claimed { id, .. } if id == job);
+        let is_claim = |m: &&TimedStep| matches!(&m.step, Step::Claimed { id, .. } if id == job);
         let Some(claimed) = lane.iter().rfind(is_claim) else { return Vec::new() };
         let before = lane.iter().rev().skip_while(|m| m.at >= claimed.at);
         let woken = before.take_while(|m| matches!(m.step, Step::Heard(_) | Step::Looked(_))).last();
@@ -266,7 +266,7 @@ struct Group<'a> {
 }
 
 impl Group<'_> {
-    fn takes(&self, who: &Who, moment: &Moment) -> bool {
+    fn takes(&self, who: &Who, moment: &TimedStep) -> bool {
         match (&self.step, &moment.step) {
             (Step::Heard(_), Step::Heard(_)) | (Step::FoundNothing, Step::FoundNothing) => {
                 moment.at - self.first < TOGETHER
@@ -282,7 +282,7 @@ impl Group<'_> {
         }
     }
 
-    fn add(&mut self, moment: &Moment) {
+    fn add(&mut self, moment: &TimedStep) {
         self.last = moment.at;
         match (&mut self.step, &moment.step) {
             (Step::Heard(n), Step::Heard(more)) => *n = (*n).max(*more),
@@ -301,7 +301,7 @@ impl Group<'_> {
     }
 }
 
-fn tell<'a>(steps: impl Iterator<Item = (&'a Who, &'a Moment)>) -> Vec<Line> {
+fn tell<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Line> {
     let mut steps: Vec<_> = steps.collect();
     steps.sort_by_key(|(_, m)| m.at);
     let mut groups: Vec<Group<'_>> = Vec::new();
@@ -393,7 +393,7 @@ mod tests {
     fn one_job() -> Steps {
         let mut steps = Steps::default();
         let mut add = |who: Who, all: Vec<(i64, Step)>| {
-            let moments = all.into_iter().map(|(ms, step)| Moment { at: at(ms), step }).collect();
+            let moments = all.into_iter().map(|(ms, step)| TimedStep { at: at(ms), step }).collect();
             steps.add(Moments { queue: "jobs".to_owned(), who, moments });
         };
         let notify = Step::Looked(ScanReason::Notify);

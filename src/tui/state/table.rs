@@ -142,7 +142,7 @@ mod tests {
     const ROWS: [Pair; 4] =
         [Pair("b", Some(2.0)), Pair("a", None), Pair("10", Some(7.0)), Pair("9", Some(2.0))];
 
-    fn shown(t: &mut Table) -> Vec<&'static str> {
+    fn visible_rows(t: &mut Table) -> Vec<&'static str> {
         t.arrange(ROWS.iter(), |_| true);
         t.order.iter().map(|i| ROWS[*i].0).collect()
     }
@@ -150,13 +150,13 @@ mod tests {
     #[test]
     fn rows_are_sorted_by_a_column_or_in_their_natural_order() {
         let mut t = Table::default();
-        assert_eq!(shown(&mut t), ["b", "a", "10", "9"]);
+        assert_eq!(visible_rows(&mut t), ["b", "a", "10", "9"]);
         t.sort = Some(0);
-        assert_eq!(shown(&mut t), ["9", "10", "a", "b"]);
+        assert_eq!(visible_rows(&mut t), ["9", "10", "a", "b"]);
         t.sort = Some(1);
-        assert_eq!(shown(&mut t), ["b", "9", "10", "a"]);
+        assert_eq!(visible_rows(&mut t), ["b", "9", "10", "a"]);
         t.sort = None;
-        assert_eq!(shown(&mut t), ["b", "a", "10", "9"]);
+        assert_eq!(visible_rows(&mut t), ["b", "a", "10", "9"]);
     }
 
     #[test]
@@ -164,7 +164,7 @@ mod tests {
         let mut t = Table::default();
         for (filter, found) in [("0 1", &["10"][..]), ("B", &["b"]), ("1 9", &[])] {
             t.filter = filter.to_owned();
-            assert_eq!(shown(&mut t), found);
+            assert_eq!(visible_rows(&mut t), found);
         }
         t.filter = "mw4".to_owned();
         t.arrange([Pair("mail-worker-4", None)].iter(), |_| true);
@@ -174,6 +174,6 @@ mod tests {
     #[test]
     fn what_is_unknown_stays_last_in_both_directions() {
         let mut t = Table { sort: Some(1), reverse: true, ..Table::default() };
-        assert_eq!(shown(&mut t), ["10", "b", "9", "a"]);
+        assert_eq!(visible_rows(&mut t), ["10", "b", "9", "a"]);
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::history::{History, Scratch, trim_lists};
 use super::{App, World, arrange_lists, notice};
 use crate::config::keys::Action;
-use crate::diagnosis::Board;
+use crate::diagnosis::QueueAlerts;
 use crate::model::{Backlog, Embedded, LinkState, ListenState, Now, Sample};
 
 const STRIDE: Duration = Duration::from_secs(60);
@@ -18,7 +18,7 @@ const STRIDE: Duration = Duration::from_secs(60);
 #[derive(Serialize, Deserialize)]
 struct SavedSample {
     sample: Sample,
-    alerts: Board,
+    alerts: QueueAlerts,
     link: LinkState,
     listen: ListenState,
     worker: Embedded,
@@ -53,7 +53,7 @@ impl Past {
         self.samples.values().chain(self.backlogs.values()).map(History::bytes).sum()
     }
 
-    pub fn of(&self, queue: &str) -> Option<&History> {
+    pub fn history(&self, queue: &str) -> Option<&History> {
         self.samples.get(queue)
     }
 
@@ -66,7 +66,7 @@ impl Past {
             queue.series.forget_after(at);
             let was = self.samples.get(&queue.name).and_then(|h| h.at::<SavedSample>(at));
             queue.sample = was.as_ref().map(|w| (Arc::new(w.0.sample.clone()), w.1));
-            queue.alerts = Board::default();
+            queue.alerts = QueueAlerts::default();
             if let Some((was, arrived, _)) = was {
                 queue.steps.forget_after(was.sample.taken_at + at.saturating_sub(arrived));
                 queue.alerts = was.alerts;
@@ -84,7 +84,7 @@ impl Past {
 /// Shows an earlier or later moment: one sample or, for the `Much…` actions, a minute away.
 pub(super) fn step_in_time(app: &mut App, action: Action, now: Now) {
     let shown = app.queue().and_then(|q| q.sample.as_ref()).map_or(now.mono, |s| s.1);
-    let Some(history) = app.queue().and_then(|q| app.past.of(&q.name)) else {
+    let Some(history) = app.queue().and_then(|q| app.past.history(&q.name)) else {
         return notice(app, "no sample has arrived yet", now);
     };
     let target = match action {

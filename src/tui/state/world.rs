@@ -10,7 +10,7 @@ use super::events::Log;
 use super::setup::Setup;
 use super::steps::Steps;
 use crate::diagnosis::series::Series;
-use crate::diagnosis::{Board, Facts};
+use crate::diagnosis::{Facts, QueueAlerts};
 use crate::model::{
     Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, Role, Sample, Server, Wake,
 };
@@ -24,7 +24,7 @@ pub struct QueueState {
     pub backlog: Option<(Arc<Backlog>, Duration)>,
     pub series: Series,
     pub steps: Steps,
-    pub alerts: Board,
+    pub alerts: QueueAlerts,
     /// The longest time until a lease of each worker expired, in seconds. A full expiry bar stands for it.
     pub longest_leases: HashMap<String, f64>,
     /// Wake-ups on its channel since the newest sample.
@@ -100,7 +100,7 @@ impl World {
         self.queues.iter().find(|q| q.name == name)
     }
 
-    pub fn queue_mut(&mut self, name: &str) -> &mut QueueState {
+    pub fn queue_or_insert(&mut self, name: &str) -> &mut QueueState {
         let at = match self.queues.iter().position(|q| q.name == name) {
             Some(at) => at,
             None => {
@@ -137,7 +137,7 @@ impl World {
         }
     }
 
-    pub fn server_refusal(&self) -> Option<String> {
+    pub fn read_only_reason(&self) -> Option<String> {
         let server = self.server.as_ref()?;
         server.read_only.clone().or_else(|| {
             (server.role == Role::Standby)

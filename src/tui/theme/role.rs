@@ -3,9 +3,9 @@
 use serde::Deserialize;
 
 use crate::diagnosis::Level;
-use crate::model::words;
+use crate::model::text_enum;
 
-words! {
+text_enum! {
     name:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
     #[serde(rename_all = "lowercase")]
@@ -36,7 +36,7 @@ words! {
 }
 
 impl Role {
-    pub fn of(level: Level) -> Self {
+    pub fn for_level(level: Level) -> Self {
         match level {
             Level::Ok => Self::Ok,
             Level::Unknown => Self::Unknown,

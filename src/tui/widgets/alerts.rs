@@ -42,7 +42,7 @@ fn line(
         Some(judged) => judged.verdict.gap().map(str::to_owned),
     };
     let (mark, role, word) = match state.phase {
-        Phase::Firing { since: at } => (level_symbol(alert.level), Role::of(alert.level), since(at)),
+        Phase::Firing { since: at } => (level_symbol(alert.level), Role::for_level(alert.level), since(at)),
         Phase::Pending { .. } => {
             let (seen, of) = (state.seen_s, facts.map_or(0.0, |f| alert.fires_after_s(f)));
             ("○", Role::Warn, format!("{} of {}", whole_seconds(seen), whole_seconds(of)))
@@ -129,7 +129,7 @@ fn state_row(ui: Ui<'_>, alert: &Finding, judged: Option<&Judged>) -> Vec<Piece>
             (format!("{word}, can't be checked: {why}"), Role::Unknown)
         }
         (phase, Some((_, figure))) => {
-            let role = if phase == Phase::Ok { Role::Ok } else { Role::of(alert.level) };
+            let role = if phase == Phase::Ok { Role::Ok } else { Role::for_level(alert.level) };
             (format!("{}: {figure}", phase.word()), role)
         }
     };

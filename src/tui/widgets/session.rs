@@ -2,7 +2,7 @@
 
 use super::rows::{Rows, field, fields, key_hints, no_longer_listed, push_wrapped};
 use crate::config::keys::Action;
-use crate::model::{Pin, PinKind, Session, SessionMark, session_name};
+use crate::model::{Session, SessionMark, VacuumBlocker, VacuumBlockerKind, session_name};
 use crate::text::{age, bytes_count, counted, quote_literal};
 use crate::tui::screens::sessions;
 use crate::tui::state::sessions::{Held, SessionLine};
@@ -55,7 +55,7 @@ pub(super) fn rows(ui: Ui<'_>, kept: &SessionLine, cells: usize) -> Rows {
                 push_wrapped(ui, &mut rows, text, Role::Dim, cells);
             }
         }
-        Held::Pin(p) => {
+        Held::VacuumBlocker(p) => {
             rows.extend(pin_facts(ui, p, cells));
             rows.push(Vec::new());
             push_wrapped(ui, &mut rows, &describe_pin(p), Role::Dim, cells);
@@ -101,7 +101,7 @@ fn session_facts(ui: Ui<'_>, s: &Session, cells: usize) -> Rows {
     rows
 }
 
-fn pin_facts(ui: Ui<'_>, p: &Pin, cells: usize) -> Rows {
+fn pin_facts(ui: Ui<'_>, p: &VacuumBlocker, cells: usize) -> Rows {
     let transactions = |n: i64| format!("{} old", counted(n.unsigned_abs(), "transaction"));
     let all = [
         ("name", p.name.clone()),
@@ -114,23 +114,23 @@ fn pin_facts(ui: Ui<'_>, p: &Pin, cells: usize) -> Rows {
 }
 
 /// Explains why a blocker without a session matters, and how to end it.
-fn describe_pin(p: &Pin) -> String {
+fn describe_pin(p: &VacuumBlocker) -> String {
     let name = quote_literal(&p.name);
     match p.kind {
-        PinKind::Prepared => format!(
+        VacuumBlockerKind::Prepared => format!(
             "A prepared transaction outlives its session. It keeps its locks and its snapshot until its program finishes \
              it. To roll it back yourself, run in its database:\nrollback prepared {name};"
         ),
-        PinKind::Slot => format!(
+        VacuumBlockerKind::Slot => format!(
             "A replication slot keeps rows and WAL for its reader, even if that never comes back. If nobody needs it any \
              more, drop it:\nselect pg_drop_replication_slot({name});"
         ),
-        PinKind::Standby => {
+        VacuumBlockerKind::Standby => {
             "hot_standby_feedback keeps dead rows here while queries on the standby need them. End the \
                              long query there."
                 .to_owned()
         }
-        PinKind::Session => {
+        VacuumBlockerKind::Session => {
             "The oldest snapshot in this database. Its activity is hidden, or its transaction is recent. \
                              You can end it once its transaction is long."
                 .to_owned()

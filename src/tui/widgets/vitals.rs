@@ -44,7 +44,7 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
         Some(v) if figure.unit == Unit::Percent => percent(*v / 100.0),
         Some(v) => age(*v),
     });
-    let role = if level > Level::Unknown { Role::of(level) } else { value.role };
+    let role = if level > Level::Unknown { Role::for_level(level) } else { value.role };
     let range = limit(figure, &ui.app.setup().thresholds);
     let (sign, bound) = if range.end.is_finite() { ("≤", range.end) } else { ("≥", range.start) };
     let limit = match figure.unit {
@@ -54,7 +54,7 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
     };
     let name: Vec<&str> = figure.title.split(' ').take(words).collect();
     vec![
-        ui.piece(format!(" {} ", level_symbol(level)), Role::of(level)),
+        ui.piece(format!(" {} ", level_symbol(level)), Role::for_level(level)),
         ui.piece(format!("{} ", name.join(" ")), Role::Dim),
         ui.piece(format!("{} ", value.value), role),
         ui.piece(limit, Role::Dim),
