@@ -45,7 +45,7 @@ pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
 
 async fn check_queues(connect: &Connect, args: &CheckArgs) -> Result<(Level, String), Failure> {
     let mut setup = sampler_setup(connect, args.conninfo.clone())?;
-    // Counting mustn't stop before the limit of a count.
+    // Raise the cap on counts above every count threshold, or the threshold could never be exceeded.
     let ranges = args.warning.iter().chain(&args.critical);
     let counts = ranges.filter(|(name, _)| Figure::find(name).is_some_and(|f| f.unit == Unit::Count));
     for limit in counts.flat_map(|(_, range)| [range.start, range.end]).filter(|limit| limit.is_finite()) {

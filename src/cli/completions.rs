@@ -19,8 +19,8 @@ pub(super) fn run(args: &CompletionsArgs) -> Outcome {
     print(&String::from_utf8(out)?)
 }
 
-/// The arguments without two that break the scripts: zsh takes a connection string before the command for the command
-/// itself, and `-?` is a pattern in fish and bash.
+/// The CLI definition without two arguments that break the scripts: the positional connection string, which zsh
+/// confuses with the subcommand, and `-?`, which is a glob in fish and bash.
 fn plain_command() -> Command {
     let whole = Cli::command();
     let options = whole.get_opts().cloned();

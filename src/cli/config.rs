@@ -24,6 +24,6 @@ pub(super) fn run(connect: &Connect, args: &ConfigArgs) -> Outcome {
     let names: String = found.settings.targets.iter().map(|t| format!("# target @{}\n", t.name)).collect();
     let text = found.settings.to_toml();
     let body = text.split_once("\n\n").map_or(text.as_str(), |(_, body)| body);
-    // The command in [worker] may contain one, too.
+    // The command in `[worker]` may contain a password.
     print(&without_secrets(&format!("# {path}{missing}\n{names}\n{body}")))
 }

@@ -1,4 +1,4 @@
-//! `pgwake` without a command: the dashboard. The network has its own thread, the screen the main one.
+//! `pgwake` without a command: the dashboard. The screen runs on the main thread, network I/O on another thread.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -49,7 +49,7 @@ pub struct DashboardArgs {
     pub record: Option<PathBuf>,
 }
 
-/// How long the network side may take to end: running jobs finish or are given back.
+/// How long the network thread may take to shut down. Running jobs finish or are given back in this time.
 const NETWORK_END: Duration = Duration::from_secs(2);
 
 pub(super) struct Network {
@@ -57,7 +57,7 @@ pub(super) struct Network {
     pub handler: Option<JobHandler>,
     pub worker: config::WorkerSettings,
     pub demo: Option<Arc<Demo>>,
-    /// Show the steps of workers all the time, not only on their screen.
+    /// Collect the workers' steps all the time, not only while the screen that shows them is open.
     pub watch: bool,
 }
 
@@ -77,7 +77,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
     };
     let (handler, why_none) = match JobHandler::find(args.handler, &[], None, &found.settings.handling) {
         Ok(handler) => (handler, None),
-        // A mistake in the configuration file must not keep anyone from watching.
+        // A misconfigured handler in the configuration file must not keep the dashboard from opening.
         Err(failure) if args.handler.is_none() => (None, Some(failure.line)),
         Err(failure) => return Err(failure),
     };
@@ -109,7 +109,6 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
 const NO_HANDLER: &str = "For real work: command = [\"./job\", \"--flag\"] in [worker] of the configuration file. For practice: \
      start pgwake with --handler simulate or noop, on a queue marked as scratch.";
 
-/// Why actions are off, if they are.
 fn why_read_only(args: &DashboardArgs, settings: &Settings, target: Option<&Target>) -> Option<String> {
     if args.read_only {
         return Some("--read-only".to_owned());
@@ -127,7 +126,7 @@ pub(super) fn run_dashboard(
     feed: Arc<Feed>,
     record: Option<&Path>,
 ) -> Outcome {
-    // Before any other thread starts, because the report of a panic must not be printed over the screen.
+    // Install the panic hook before any other thread starts, so that no panic message is printed over the screen.
     crate::tui::terminal::watch_panics();
     let (intents, received) = mpsc::channel(64);
     let (leave, left) = watch::channel(false);
@@ -145,7 +144,7 @@ pub(super) fn run_dashboard(
             return Err(failure);
         }
     };
-    // A new file only now, because the command may run again after a question about the connection.
+    // Create the file only after connecting: a trust prompt reruns the command, and the file must not exist then.
     if let Some(path) = record {
         options.recorder = Some(recorder::start_recording(path, &setup, feed.clone())?);
     }
@@ -158,14 +157,14 @@ pub(super) fn run_dashboard(
             drop(network_runtime);
             let _ = done.send(());
         })?;
-    // After a panic of the screen, the network side must still end gracefully.
+    // If the screen panics, the network thread must still shut down gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
         Ok::<_, Failure>(runtime()?.block_on(event_loop::run(setup, feed, intents, options)))
     }));
     let _ = leave.send(true);
     let _ = ended.recv_timeout(NETWORK_END);
     if let Some(commands) = commands.filter(|c| c.running() > 0) {
-        // Their jobs are given back when they have ended.
+        // A job is given back only after its command has exited.
         print_err("pgwake: waiting for commands to end");
         let _ = ended.recv_timeout(COMMANDS_END);
         commands.kill_all();
@@ -190,7 +189,7 @@ fn worker_setup(setup: &sampler::Setup, settings: config::WorkerSettings) -> wor
     }
 }
 
-/// Talks to the server until the screen has gone.
+/// Runs all database I/O until the screen closes.
 async fn run_network(
     network: Network,
     (sampler, listener): (Sampler, Listener),
@@ -202,7 +201,7 @@ async fn run_network(
     let operator = Operator::new(
         setup.conninfo.clone(),
         setup.profiles.clone(),
-        // A standby isn't a reason: it refuses changes by itself, and may be promoted later.
+        // Not set for a standby: the standby rejects writes itself, and may be promoted later.
         setup.read_only.clone(),
         "from the dashboard".to_owned(),
         audit_path(),
@@ -229,11 +228,11 @@ async fn run_network(
     let work = runner.run(intents, pauses);
     tokio::pin!(work);
     let fast = sampler.run(sink, intervals, leave);
-    // Catch a panic of the sampler, so that the runner still ends gracefully. The panic has been reported and ends the
-    // screen.
+    // Catch a sampler panic so that the runner still shuts down gracefully. The panic hook reports the panic and closes
+    // the screen.
     let sample = AssertUnwindSafe(async { tokio::join!(fast, slow, steps) }).catch_unwind();
     tokio::pin!(sample);
-    // Sampling goes on while the runner finishes its work.
+    // Sampling continues while the runner finishes its work.
     tokio::select! {
         () = &mut work => {}
         _ = async { tokio::join!(&mut sample, gone.wait_for(|gone| *gone)) } => work.await,

@@ -74,7 +74,7 @@ fn server_options(args: &DemoArgs) -> Options {
 fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     let start = Instant::now();
     crate::tui::terminal::Guard::check().map_err(|e| Failure::usage(ScreenError::NoTerminal(e)))?;
-    // Before the server starts, so that a mistake in the file is reported at once.
+    // Load the configuration before starting the server, so that mistakes in it are reported immediately.
     let found = settings::load(connect)?;
     print_err("pgwake: starting a throwaway PostgreSQL …");
     let feed = Arc::new(Feed::default());
@@ -128,7 +128,7 @@ impl DemoThread {
             let _ = stopped.wait_for(|stopped| *stopped).await;
             match Arc::try_unwrap(used) {
                 Ok(demo) => demo.shutdown().await.map_err(Failure::failed),
-                // Another thread still uses it. The reaper cleans up when the process has ended.
+                // Another thread still uses the demo. The reaper cleans up after this process exits.
                 Err(_) => Ok(()),
             }
         };
@@ -181,7 +181,7 @@ fn lesson_text(guide: &Guide, moments: Vec<Moments>) -> String {
     text + "\n" + &guide.advice + "\n"
 }
 
-/// Watches the demo for this long, and returns the final sample as JSON.
+/// Samples the demo for `time`, and returns the final sample as JSON.
 async fn sample_for(demo: &Demo, time: Duration) -> Result<String, Failure> {
     let mut ends = QuitSignals::new()?;
     let mut sampler = Sampler::connect(sampler::Setup::new(demo.conninfo().clone())).await?;

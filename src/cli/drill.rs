@@ -48,7 +48,7 @@ pub(super) fn run(connect: &Connect, args: DrillArgs) -> Outcome {
     let json = args.json;
     let each = |r: &Report| {
         if !json {
-            // The drills go on even if nobody reads this, because the exit code counts.
+            // Keep running the drills if printing fails: the exit code still matters.
             let _ = print(&report_text(r));
         }
     };
@@ -64,7 +64,7 @@ pub(super) fn run(connect: &Connect, args: DrillArgs) -> Outcome {
     })
 }
 
-/// Prints the summary, and fails if a drill or the recovery time did.
+/// Prints the summary. Fails if a drill failed or the p95 recovery time exceeds its limit.
 fn summarize(reports: &[Report], json: bool) -> Outcome {
     let limit = Thresholds::default().recovery_p95_s;
     let p95 = drill::recovery_p95(reports);

@@ -32,9 +32,9 @@ pub struct EnqueueArgs {
     pub after: Option<Duration>,
 }
 
-/// Jobs per transaction, which sends one wake-up.
+/// Maximum jobs per transaction. Each transaction sends one wake-up.
 const BATCH: usize = 1000;
-/// A transaction with more bytes of payload ends earlier, so that it doesn't take too long on a slow link.
+/// A batch is committed early once its payloads reach this size, so that it doesn't take too long on a slow link.
 const BATCH_BYTES: usize = 1 << 20;
 
 pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
@@ -80,7 +80,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
     print(&if is_terminal { format!("job {id} added to {name}\n") } else { format!("{id}\n") })
 }
 
-/// Adds jobs, if need be without a wake-up: while the notification queue is full, no transaction with one can commit.
+/// Adds jobs. If the notification queue is full, no NOTIFY can commit, so this retries without a wake-up.
 async fn add(queue: &Queue, session: &Session, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
     match queue.enqueue(session, jobs).await {
         Err(e) if e.sqlstate() == Some(sqlstate::PROGRAM_LIMIT_EXCEEDED) => {
@@ -92,7 +92,7 @@ async fn add(queue: &Queue, session: &Session, jobs: &[NewJob]) -> Result<Vec<St
     }
 }
 
-/// Chooses the first queue. Those of other libraries come last: they only lead to an error.
+/// Chooses the first queue that doesn't belong to another library. Fails if there is none.
 fn choose_queue(mut queues: Vec<Queue>) -> Result<Queue, Failure> {
     queues.sort_by_key(|queue| queue.profile().library.is_some());
     let queue = queues.remove(0);

@@ -37,23 +37,23 @@ pub struct Appearance {
     pub mouse: bool,
 }
 
-/// How long the network side may take to pause before the program is suspended, without commands that run.
+/// How long to wait for the network thread to pause before suspending, if no job commands are running.
 const PAUSE: Duration = Duration::from_millis(1800);
 
-/// How much longer commands may take after SIGTERM before they're killed.
+/// Extra time that job commands get to exit after SIGTERM before they're killed.
 pub(super) const COMMANDS_END: Duration = Duration::from_secs(4);
 
-/// Asks for a pause, which is confirmed when it has begun. `None` ends it.
+/// `Some` asks the network thread to pause, and to confirm through the sender once paused. `None` resumes it.
 pub(super) type PauseRequest = Option<oneshot::Sender<()>>;
 
-/// Pauses the network side while the program is suspended: it closes sessions that nobody would read.
+/// Pauses the network thread while the program is suspended. Pausing closes sessions that nobody would read from.
 pub struct Pause {
     pub(super) requests: mpsc::UnboundedSender<PauseRequest>,
-    /// Commands of the embedded worker, which have to end first.
+    /// The embedded worker's job commands, which must exit before the program is suspended.
     pub(super) commands: Option<Exec>,
 }
 
-/// Shortest time from one ring of the bell to the next.
+/// Minimum time between two rings of the bell.
 const BELL_REST: Duration = Duration::from_secs(10);
 
 pub struct ScreenOptions {
@@ -70,7 +70,7 @@ pub struct ScreenOptions {
     /// Ring the bell when an alert fires.
     pub bell: bool,
     pub keys: Keymap,
-    /// Pauses the network side, if there is one, while the program is suspended.
+    /// Pauses the network thread while the program is suspended. `None` in a replay.
     pub pause: Option<Pause>,
     /// Warnings to log when the screen opens.
     pub notes: Vec<String>,
@@ -105,13 +105,13 @@ pub enum ScreenError {
     Theme(#[from] ThemeError),
     #[error("can't use the terminal: {0}")]
     Io(#[from] io::Error),
-    /// Some thread panicked, which has been reported.
+    /// A thread panicked. The panic hook has already reported it.
     #[error("the dashboard ended because of an internal error; see the report above")]
     Panicked,
 }
 
-/// Shows the screen until someone leaves it. Callers start [`terminal::watch_panics`] before the network thread, so that
-/// no panic there goes unseen.
+/// Shows the screen until the user quits. Call [`terminal::watch_panics`] before starting the network thread, so that
+/// no panic on that thread is missed.
 pub async fn run(
     setup: state::Setup,
     feed: Arc<Feed>,
@@ -127,7 +127,7 @@ pub async fn run(
 pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(), ScreenError> {
     let themes = themes(&options)?;
     let mut signals = Signals::new()?;
-    // For a replay. The dashboard has called this already, before its network thread started.
+    // Needed for replays. The dashboard already called this before starting its network thread.
     terminal::watch_panics();
     let mut app = source.app();
     let names = themes.iter().map(|t| t.name().to_owned()).collect();
@@ -157,13 +157,13 @@ pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(
     session.run(&mut guard, &mut signals, &themes).await
 }
 
-/// Seconds east of UTC, here and now.
+/// The current offset of the local time zone, in seconds east of UTC.
 pub(super) fn utc_offset_s() -> i32 {
     Local::now().offset().local_minus_utc()
 }
 
-/// All themes as this terminal can show them, the chosen one first, then those for the same kind of background. The theme
-/// key goes through them.
+/// All themes, adapted to this terminal, in the order that the theme key cycles through: the chosen theme, then themes
+/// with the same kind of background (dark or light), then the rest.
 fn themes(options: &ScreenOptions) -> Result<Vec<Theme>, ThemeError> {
     let adapt = |name: &str| {
         let theme = options.themes.get(name)?.with_ascii(options.ascii);
@@ -217,7 +217,7 @@ impl Session {
             // The order matters: a storm of events never delays a key or a signal.
             tokio::select! {
                 biased;
-                // The network side may have panicked already, and will never send an event then.
+                // After a panic, the network thread never sends another event.
                 () = terminal::panicked() => return Err(ScreenError::Panicked),
                 request = signals.next() => match request {
                     Request::Quit(_) => return Ok(()),
@@ -259,7 +259,7 @@ impl Session {
             other => other,
         };
         let Some(msg) = msg else { return };
-        // Even if the size is the same as before: it may have changed in between, which cuts off the screen.
+        // Redraw even if the size is unchanged: the terminal may have shrunk in between and cut off the screen.
         if matches!(msg, Msg::Resize(..)) {
             self.own_intents.push(Intent::Redraw);
         }
@@ -285,7 +285,7 @@ impl Session {
         Ok(())
     }
 
-    /// Pauses the network side, gives the terminal back to the shell, and suspends the program. A signal resumes it.
+    /// Pauses the network thread, gives the terminal back to the shell, and suspends the program until SIGCONT.
     async fn suspend(&mut self, guard: &mut Guard, signals: &mut Signals) -> io::Result<()> {
         if let Err(why) = terminal::may_stop() {
             self.add_refusal("suspend", why);
@@ -301,7 +301,7 @@ impl Session {
         signals.suspend().await
     }
 
-    /// Takes the terminal first: a program that can't have it yet must not listen.
+    /// Retakes the terminal, then resumes the network thread: a process that waits for the terminal must not LISTEN.
     fn resume(&mut self, guard: &mut Guard) -> io::Result<()> {
         guard.take_again()?;
         self.measure(guard);
@@ -321,13 +321,13 @@ impl Session {
         self.source.advance_to_now(&mut self.app)
     }
 
-    /// Waits until the first connection succeeds or fails, without drawing anything. `false`: somebody ends the program.
+    /// Waits, without drawing, until the first connection succeeds or fails. Returns `false` on a quit signal.
     async fn wait_for_connection(&mut self, signals: &mut Signals) -> Result<bool, ScreenError> {
         let is_live = matches!(self.source, Source::Live(_));
         while is_live && self.app.live().link == LinkState::Connecting {
             tokio::select! {
                 biased;
-                // The network side may have panicked already, and will never send an event then.
+                // After a panic, the network thread never sends another event.
                 () = terminal::panicked() => return Err(ScreenError::Panicked),
                 request = signals.next() => {
                     if matches!(request, Request::Quit(_)) {
@@ -340,7 +340,7 @@ impl Session {
         Ok(true)
     }
 
-    /// Adds an event and those that wait behind it, so that they are drawn together.
+    /// Adds `event` and the events queued behind it, so that they are drawn in one frame.
     fn add_events(&mut self, event: Option<Event>) {
         match event {
             Some(event) => self.add_event(event),

@@ -40,7 +40,7 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
         .try_for_each(|backlog| print(&as_text(backlog, &same_queue(connect, &settings, &backlog.queue))))
 }
 
-/// `options` make a command act on the same queue.
+/// `options` are appended to the suggested retry command, so that it targets this queue.
 fn as_text(backlog: &Backlog, options: &str) -> String {
     let queue = &backlog.queue;
     let Some(found) = backlog.causes.value() else {

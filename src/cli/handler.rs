@@ -10,7 +10,7 @@ use crate::queue;
 use crate::text::{clean, fit, width};
 use crate::worker::{Exec, ExecError, Handler, HandlerError, Practice};
 
-/// Longest error in the log, in cells. The queue keeps more of it.
+/// Maximum width of an error message in the log, in cells. The queue table stores more of the message.
 const MAX_ERROR_WIDTH: usize = 200;
 
 #[derive(Clone)]
@@ -34,7 +34,7 @@ impl From<Practice> for JobHandler {
 }
 
 impl JobHandler {
-    /// The handler that the command line or the file asks for, if any. It's checked here, before the first claim.
+    /// The handler chosen on the command line or in the configuration file, if any. Validated before the first claim.
     pub(super) fn find(
         name: Option<HandlerKind>,
         command: &[OsString],

@@ -21,10 +21,10 @@ pub(super) struct IntentRunner {
     pub operator: Operator,
     pub worker: EmbeddedWorker,
     pub demo: Option<Arc<Demo>>,
-    /// Takes questions, which the slow sampler answers.
+    /// Sends requests for job lists and job details to the slow sampler.
     pub reads: mpsc::Sender<Intent>,
     pub interval: watch::Sender<Duration>,
-    /// Whether workers should report their single steps.
+    /// Whether workers should report their individual steps.
     pub watching: watch::Sender<bool>,
     pub always_watch: bool,
 }
@@ -44,8 +44,8 @@ pub(super) struct RunningWorker {
 }
 
 impl IntentRunner {
-    /// Carries out intents one by one until the screen has gone, then stops the embedded worker gracefully. Questions,
-    /// a new interval, the stop of a bulk action and pauses don't wait for their turn.
+    /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Read requests,
+    /// interval and watch changes, pauses and stopping a bulk action don't wait for earlier intents.
     pub(super) async fn run(
         self,
         mut intents: mpsc::Receiver<Intent>,
@@ -98,7 +98,7 @@ impl IntentRunner {
                 () = worker.follow_pauses(&mut pauses, &stopper) => {}
             }
         };
-        // After a panic, which has been reported, the worker still holds leases and runs commands.
+        // Stop the worker even after a panic (already reported): it still holds leases and runs commands.
         let _ = AssertUnwindSafe(work).catch_unwind().await;
         worker.stop().await;
     }
@@ -122,7 +122,7 @@ impl EmbeddedWorker {
                 }
             }
         }
-        // The screen has gone. Never return, because that would cut off the intents that are still being carried out.
+        // The screen has closed. Never return, because that would cancel the intents that are still running.
         std::future::pending().await
     }
 
@@ -212,7 +212,7 @@ async fn carry_out(
                 Err(e) => refuse(sink, "inject a fault", &e.to_string()),
             }
         }
-        // Carried out elsewhere: by `IntentRunner::run`, the slow sampler, the player or the loop of the screen.
+        // Handled elsewhere: by `IntentRunner::run`, the slow sampler, the player or the event loop.
         _ => {}
     }
 }

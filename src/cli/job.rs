@@ -46,7 +46,7 @@ pub enum JobCommand {
     Resume(operation::PauseArgs),
 }
 
-/// Commands that act on jobs were commands of the program before, and still work there.
+/// Hides a `pgwake job` subcommand at the top level, where it used to live and still works.
 pub(super) fn hide_old_name(command: clap::Command) -> clap::Command {
     let is_old = JobCommand::has_subcommand(command.get_name());
     command.hide(is_old)
@@ -110,7 +110,7 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
     if json { print(&format!("{:#}\n", json!(values))) } else { print(&texts.concat()) }
 }
 
-/// The reason first, then what happened to the job.
+/// Formats a job: first the reason for its state, then its history.
 fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> String {
     let state = job.row.state.map_or(job.status.as_str(), |state| state.word());
     let (queue, id, job_type) = (&detail.queue, &job.row.id, &job.row.job_type);

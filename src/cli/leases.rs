@@ -30,6 +30,6 @@ pub(super) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
     } else {
         print(&export::leases(&samples))?;
     }
-    // Without an error, scripts would take an empty list for "no leases".
+    // Fail if any leases couldn't be read, or scripts would mistake an empty list for "no leases".
     if unknown.is_empty() { Ok(()) } else { Err(Failure::failed(unknown.join("; "))) }
 }

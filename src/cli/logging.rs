@@ -10,7 +10,7 @@ use crate::config::{open_private_log, state_file};
 use crate::model::BUILD;
 use crate::text::{clean, without_secrets};
 
-/// Writes a line to standard error. If that fails, nobody could read the error, so it's ignored.
+/// Writes a line to standard error. Write errors are ignored, because there is nowhere to report them.
 pub(super) fn print_err(line: impl Display) {
     let _ = io::stderr().write_all(format!("{}\n", without_secrets(&line.to_string())).as_bytes());
 }
@@ -21,9 +21,9 @@ pub(super) fn print_err(line: impl Display) {
 pub(super) struct Writer(SyncSender<Box<dyn FnOnce() + Send>>);
 
 impl Writer {
-    /// Lines that can wait for the terminal. Further ones are dropped.
+    /// Maximum lines buffered while the terminal blocks. Further lines are dropped.
     const BUFFER: usize = 10_000;
-    /// Longest wait for the terminal at the end.
+    /// How long `flush` waits for the terminal.
     const FLUSH: Duration = Duration::from_secs(1);
 
     pub(super) fn start() -> Self {
@@ -36,7 +36,7 @@ impl Writer {
         let _ = self.0.try_send(Box::new(write));
     }
 
-    /// Writes a line with the time to standard error.
+    /// Writes a timestamped line to standard error.
     pub(super) fn log(&self, line: String) {
         let now = chrono::Utc::now().format("%Y-%m-%dT%H:%M:%S%.3fZ");
         self.write(move || print_err(format_args!("{now} {line}")));

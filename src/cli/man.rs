@@ -20,7 +20,7 @@ pub struct ManArgs {
     pub to: Option<PathBuf>,
 }
 
-/// A name without the section, such as `pgwake-work`, and the text.
+/// A manual page's name without the section number, such as `pgwake-work`, and its roff source.
 type Page = (String, String);
 
 pub(super) fn run(args: &ManArgs) -> Outcome {
@@ -55,7 +55,7 @@ fn write(folder: &Path, pages: &[Page]) -> Outcome {
     print(&format!("{} pages written to {}\n", pages.len(), folder.display()))
 }
 
-/// The command, and those below it that aren't hidden.
+/// `command` and all its visible subcommands, recursively.
 fn with_commands(command: &clap::Command) -> Vec<clap::Command> {
     let below = command.get_subcommands().filter(|c| !c.is_hide_set()).flat_map(with_commands);
     std::iter::once(command.clone()).chain(below).collect()
@@ -66,7 +66,7 @@ fn page(command: clap::Command) -> Result<Page, Failure> {
     let man = clap_mangen::Man::new(command).source(format!("pgwake {VERSION}")).manual("pgwake");
     let mut text = Vec::new();
     man.render(&mut text)?;
-    // Other characters become roff escapes, because programs that show manual pages guess the encoding.
+    // Write non-ASCII characters as roff escapes, because man page viewers guess the encoding.
     let one = |c: char| if c.is_ascii() { c.to_string() } else { format!("\\[u{:04X}]", u32::from(c)) };
     Ok((name, String::from_utf8_lossy(&text).chars().map(one).collect()))
 }

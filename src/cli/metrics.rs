@@ -40,7 +40,7 @@ pub struct MetricsArgs {
     pub once: bool,
 }
 
-/// Collects events, and answers requests from them.
+/// Feeds events to the exporter, and serves HTTP requests from the exporter's state.
 struct Endpoint {
     exporter: Mutex<Exporter>,
     start: Instant,
@@ -162,7 +162,7 @@ async fn print_once(setup: Setup, endpoint: &Endpoint) -> Outcome {
     for sample in sampler.sample().await? {
         endpoint.emit(Event::Sample(Box::new(sample)));
     }
-    // If this fails, its metrics are missing.
+    // If the slow pass fails, the backlog metrics are omitted.
     for backlog in slow.pass().await.unwrap_or_default() {
         endpoint.emit(Event::Backlog(Box::new(backlog)));
     }

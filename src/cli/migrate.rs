@@ -81,14 +81,14 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
     Ok(())
 }
 
-/// Says which sessions a migration on the session `pid` waits for.
+/// Periodically prints the sessions that block the migration running in backend `pid`.
 async fn report_blockers(conninfo: &Conninfo, pid: i32) -> Infallible {
     loop {
         sleep(Duration::from_secs(3)).await;
         let Ok(session) = Session::connect(conninfo, Purpose::Command).await else { continue };
         while let Ok(blockers) = queue::migration_blockers(&session, pid).await {
             if blockers.is_empty() {
-                // The migration waits for a lock for about a second, and then pauses. So look often.
+                // The migration waits only about a second for a lock before it backs off, so poll often.
                 sleep(Duration::from_millis(500)).await;
             } else {
                 print_err(format_args!("pgwake: waiting for {}", blockers.join(", ")));

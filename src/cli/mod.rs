@@ -1,4 +1,4 @@
-//! The command line: one file per command, which connects the modules below it.
+//! The command line. Each command has one file, which wires together modules from the lower layers.
 
 pub mod args;
 mod check;
@@ -57,7 +57,7 @@ use logging::print_err;
 pub struct Failure {
     code: u8,
     line: String,
-    /// Owner of a table that the command didn't dare to read. Someone may decide to trust them.
+    /// Set if the command refused to read a table because its owner isn't trusted. The user may then trust the owner.
     untrusted: Option<UntrustedOwner>,
 }
 
@@ -142,12 +142,12 @@ fn run(cli: Cli) -> Outcome {
     }
 }
 
-/// One thread is enough: commands spend their time waiting.
+/// Builds a single-threaded runtime, which is enough because commands mostly wait for I/O.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
     tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::failed)
 }
 
-/// Longest wait for threads that are still busy at the end. Looking up an unknown host name can take many seconds.
+/// How long runtime shutdown waits for blocking threads. Resolving an unknown host name can take many seconds.
 const THREADS_END: Duration = Duration::from_millis(100);
 
 fn block_on(command: impl Future<Output = Outcome>) -> Outcome {
@@ -169,7 +169,7 @@ fn resolve_conninfo(
     listen: Option<String>,
 ) -> Result<Conninfo, Failure> {
     let target = settings::find_target(connect, conninfo.as_deref())?;
-    // The later one wins: the target or the connection string, then the option.
+    // In `Options`, `conninfo` overrides `dbname`. So `-d` overrides the positional string, and both override a target.
     let not_a_name = |text: &String| !text.starts_with('@');
     let dbname = connect.dbname.clone().filter(not_a_name);
     let conninfo = conninfo.filter(not_a_name);
@@ -195,7 +195,7 @@ fn resolve_conninfo(
     Ok(conninfo)
 }
 
-/// Finds where to connect, for commands that change something. A target can forbid that.
+/// Finds where to connect, for commands that write. Fails if the target or the configuration file is read-only.
 fn resolve_writable_conninfo(connect: &Connect, text: Option<String>) -> Result<Conninfo, Failure> {
     ensure_writable(connect, text.as_deref())?;
     resolve_conninfo(connect, text, None)
@@ -215,7 +215,7 @@ fn read_only_target(target: &Target) -> String {
     format!("the target @{} is read-only in the configuration file", target.name)
 }
 
-/// Profiles from the options or the target. Without any: all known ones, of which only existing tables are opened.
+/// The profiles named by `--profile` or the target. Defaults to all known profiles, opened only if their table exists.
 fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>, Failure> {
     let of_target = settings::find_target(connect, text)?.map(|t| t.profiles).unwrap_or_default();
     let asked = if connect.profile.is_empty() { &of_target } else { &connect.profile };
@@ -292,7 +292,7 @@ async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
     Ok(sampler)
 }
 
-/// Opens the queues of these profiles: at least one.
+/// Opens the queues of these profiles. Fails if there are none.
 async fn open_queues(
     conninfo: &Conninfo,
     session: &Session,

@@ -1,4 +1,4 @@
-//! `pgwake job release`, `retry`, `give-up`, `run-now`, `pause` and `resume`: act as safely as the dashboard does.
+//! `pgwake job release`, `retry`, `give-up`, `run-now`, `pause` and `resume`, with the dashboard's safeguards.
 
 use std::io::{BufRead, IsTerminal, Write};
 use std::sync::Arc;
@@ -135,7 +135,7 @@ pub(super) async fn pause(connect: &Connect, on: bool, args: PauseArgs) -> Outco
 
 const CHOOSE: &str = "choose one with --queue (that of a library with --profile)";
 
-/// Runs the operations on the queue that has these jobs or types. If none are given, on every queue, one after the other.
+/// Runs the operations on the queue that contains `jobs` (ids or types), or on each queue in turn if `jobs` is empty.
 async fn run_each(
     connect: &Connect,
     word: &str,
@@ -164,7 +164,7 @@ async fn run_each(
         }
         all => all.to_vec(),
     };
-    // Results come back from the operator. Warnings about the audit file and the steps of a careful retry arrive here.
+    // The operator returns results directly. This sink prints audit file warnings and the progress of a careful retry.
     let sink = Arc::new(|event| match event {
         Event::Note(note) => print_err(format_args!("pgwake: {}", note.text)),
         Event::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
@@ -172,7 +172,7 @@ async fn run_each(
     });
     let profiles = queues.iter().map(|queue| queue.profile().clone()).collect();
     let mut operator = Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), sink);
-    // Once anything has waited for signals, they no longer end the program by themselves.
+    // Installing signal handlers disables the default exit for good, so every wait below must check `signals`.
     let mut signals = QuitSignals::new()?;
     let mut failures = Vec::new();
     let mut all = Vec::new();
@@ -180,7 +180,7 @@ async fn run_each(
         all.extend(operations(name).into_iter().map(|operation| (name, operation)));
     }
     for ((queue, operation), left) in all.iter().zip((0..all.len()).rev()) {
-        // one queue needs no name
+        // Prefix the queue name only if there are several queues.
         let place = if queues.len() > 1 { format!("{queue}: ") } else { String::new() };
         let about = match operation {
             Operation::Jobs { which: Which::Job(id), .. } => format!("job {}: ", clean(id)),
@@ -202,7 +202,7 @@ async fn run_each(
     if failures.is_empty() { Ok(()) } else { Err(Failure::failed(failures.join("; "))) }
 }
 
-/// Asks about an operation, and runs it. The error is `None` if somebody ended the program before that.
+/// Previews, confirms and runs an operation. Returns `Err(None)` if a quit signal arrives before the operation starts.
 async fn act(
     operator: &mut Operator,
     signals: &mut QuitSignals,
@@ -218,7 +218,7 @@ async fn act(
     };
     let warnings = preview.warnings.join(" ");
     match &preview.refusal {
-        // nothing to do isn't a failure
+        // Without explicit job ids, having nothing to do isn't a failure.
         Some(why) if args.ids.is_empty() => {
             let is_release = matches!(operation, Operation::Jobs { action: JobAction::Release, .. });
             let live = if is_release && args.worker.is_some() && !args.live {
@@ -251,7 +251,7 @@ async fn act(
             return Err(Some("nothing was changed".to_owned()));
         }
     }
-    // Ctrl-C stops it after the current batch, so that it can say what was done.
+    // Ctrl-C stops the operation after the current batch, so that we can still report what was done.
     let stopper = operator.stopper();
     let mut run = std::pin::pin!(operator.run(&preview));
     let ended = loop {

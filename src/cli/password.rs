@@ -11,8 +11,8 @@ use crate::config::keys::Key;
 use crate::postgres::{self, Conninfo, Secret};
 use crate::tui::{state::Msg, terminal};
 
-/// How long to try whether the server wants a password. If it doesn't answer, the command itself waits longer and
-/// reports the error.
+/// Timeout for probing whether the server wants a password. If the server doesn't respond, the command's own connection
+/// attempt waits longer and reports the error.
 const TRY_FOR: Duration = Duration::from_secs(5);
 
 /// Asks for a missing password, but never with `-w` or without a terminal.
@@ -22,7 +22,7 @@ pub(super) fn ask_if_needed(connect: &Connect, conninfo: &mut Conninfo) -> Outco
     }
     let has_terminal = std::io::stderr().is_terminal() && std::fs::File::open("/dev/tty").is_ok();
     if connect.password {
-        // clap takes the second word of `--password secret` for a database.
+        // clap parses the `secret` in `--password secret` as a database name.
         if std::env::args().skip_while(|arg| arg != "--password").nth(1).as_ref() == Some(&conninfo.dbname)
         {
             return Err(Failure::usage(
@@ -48,7 +48,7 @@ pub(super) fn ask_if_needed(connect: &Connect, conninfo: &mut Conninfo) -> Outco
     }
 }
 
-/// Uses its own thread, because this one may already run a command's async code.
+/// Probes the server from a new thread, because the calling thread may already be inside a Tokio runtime.
 fn is_password_wanted(conninfo: &Conninfo) -> Result<bool, Failure> {
     let conninfo = conninfo.clone();
     let asked = std::thread::spawn(move || {
@@ -63,7 +63,7 @@ fn is_password_wanted(conninfo: &Conninfo) -> Result<bool, Failure> {
 fn read_password(conninfo: &mut Conninfo) -> Outcome {
     let password = read_hidden(&format!("Password for {}: ", conninfo.address()))
         .map_err(|e| Failure::failed(format!("can't read the password: {e}")))?;
-    // as after Ctrl-C in a shell
+    // Exit with the shell's code for Ctrl-C.
     let Some(password) = password else { std::process::exit(130) };
     if !password.is_empty() {
         conninfo.set_password(Secret::from(password));
@@ -71,8 +71,8 @@ fn read_password(conninfo: &mut Conninfo) -> Outcome {
     Ok(())
 }
 
-/// Reads a line, or nothing if the user gives up. The terminal stops showing what's typed before the question appears:
-/// a fast typist or a password manager answers at once.
+/// Reads a line without echo. Returns `None` if the user cancels. Echo is turned off before the prompt appears, because
+/// a fast typist or a password manager responds immediately.
 fn read_hidden(question: &str) -> io::Result<Option<String>> {
     enable_raw_mode()?;
     let line = io::stderr().write_all(question.as_bytes()).and_then(|()| read_line());

@@ -10,27 +10,27 @@ use crate::tui::state::playback::Playback;
 use crate::tui::state::{App, Msg, Playing, Setup, WorkerSetup, update};
 
 const SPEEDS: [f64; 10] = [0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 30.0, 60.0, 120.0];
-/// Index of the normal speed.
+/// Index of normal speed in `SPEEDS`.
 const REAL_TIME: usize = 2;
 
-/// A part of the recording. What lies between two parts is skipped.
+/// A segment of the recording to play. Gaps between segments are skipped.
 pub(super) struct Step {
     pub(super) from: Duration,
     pub(super) until: Duration,
-    /// Pressed at its beginning.
+    /// Keys to press when the segment starts.
     pub(super) keys: &'static str,
     pub(super) text: &'static str,
 }
 
 pub(super) struct Player {
     pub(super) playback: Playback,
-    /// Zero of real time.
+    /// The instant from which real time is measured.
     pub(super) start: Instant,
     /// Real time and recorded time of the last jump or change of speed.
     since: (Duration, Duration),
     speed: usize,
     paused: bool,
-    /// Parts to play, with keys and a sentence each. Without any, everything is played.
+    /// Segments to play, each with its keys and caption. If empty, the whole recording is played.
     steps: &'static [Step],
     step: Option<usize>,
 }
@@ -48,7 +48,7 @@ impl Player {
             recording.events.push(crate::model::Stamped { mono_ms, wall, event });
         }
         let playback = screenshot::playback(recording, |setup| Setup {
-            // The popup that ends a session is part of the tour.
+            // The tour isn't read-only, because it shows the popup for terminating a session.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),
             faults: Vec::new(),
             worker: WorkerSetup::Unavailable { how: NO_SERVER.to_owned() },
@@ -74,12 +74,12 @@ impl Player {
         self.since = (self.start.elapsed(), to);
     }
 
-    /// Updates `app` with all events up to the current position, and returns its time.
+    /// Applies all events up to the current position to `app`, and returns the recording's time at that position.
     pub(super) fn sync(&mut self, app: &mut App) -> Now {
         let step = self.find_step();
         let mut at = self.position();
         self.playback.go(app, at);
-        // The machine slept while this was recorded.
+        // Skip a long gap: the machine slept during the recording.
         if let Some(due) = self.playback.next().filter(|due| !self.paused && *due > at + LONGEST_GAP) {
             self.jump(due);
             at = due;
@@ -106,7 +106,7 @@ impl Player {
         now
     }
 
-    /// Finds the step at this position. Between two of them, it jumps to the next one.
+    /// Finds the step at the current position. If the position is between steps, jumps to the next step.
     fn find_step(&mut self) -> Option<usize> {
         let at = self.position().saturating_sub(self.playback.begin());
         let next = self.steps.iter().position(|step| at < step.until)?;
@@ -116,7 +116,7 @@ impl Player {
         Some(next)
     }
 
-    /// Waits until the next event of the recording is due, which never happens while it's paused.
+    /// Waits until the next recorded event is due. Never returns while playback is paused.
     pub(super) async fn next(&self) {
         match self.playback.next() {
             Some(due) if !self.paused => {
@@ -127,10 +127,10 @@ impl Player {
         }
     }
 
-    /// Carries out an intent to move through the recording. Others are refused, as they need a server.
+    /// Carries out a playback intent. Refuses intents that need a server.
     pub(super) fn control(&mut self, intent: &Intent) -> Result<(), &'static str> {
         let Intent::Play(play) = intent else {
-            // The steps of workers are in the recording, if at all.
+            // `Watch` is a no-op: the recording either contains the workers' steps or it doesn't.
             let is_harmless = matches!(intent, Intent::Quit | Intent::Watch { .. });
             return if is_harmless { Ok(()) } else { Err(NO_SERVER) };
         };
@@ -169,7 +169,7 @@ impl Player {
     }
 }
 
-/// Longer parts without any event are skipped.
+/// Gaps between events that are longer than this are skipped.
 const LONGEST_GAP: Duration = Duration::from_secs(120);
 
 const NO_SERVER: &str = "this is a recording";

@@ -105,7 +105,7 @@ async fn check(connect: &Connect, named: Vec<String>, with_sql: bool) -> Outcome
     let mut is_refused = false;
     for queue in &queues {
         let statements = queue.check(&session).await?;
-        // Another role may be allowed to change jobs.
+        // Tolerate timeouts and missing privileges: another role may be allowed to change jobs.
         let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
         is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
         print(&summary(queue, &statements))?;
@@ -132,7 +132,7 @@ fn limits(queue: &Queue) -> Vec<String> {
     out.iter().map(|line| clean(line)).collect()
 }
 
-/// The verdict, the indexes to add, and what the queue can't have.
+/// Formats the verdict, the indexes to add, and the features that this queue doesn't support.
 fn summary(queue: &Queue, statements: &[CheckedStatement]) -> String {
     let p = queue.profile();
     let refused = statements.iter().filter_map(|s| s.trouble.as_ref().map(|why| (&s.name, why)));

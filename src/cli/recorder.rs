@@ -18,7 +18,7 @@ use crate::record::Writer;
 use crate::text::counted;
 use crate::tui::state::Setup;
 
-/// Events that can wait for a slow disk.
+/// Maximum events buffered while the disk is slow.
 const BUFFER: usize = 1024;
 
 /// Sends events to the thread that writes them, and never waits. Dropping it finishes the file.
@@ -26,7 +26,7 @@ struct RecorderThread {
     events: Option<SyncSender<Stamped>>,
     thread: Option<JoinHandle<()>>,
     sink: Arc<dyn Sink>,
-    /// Events lost since the last one that found room in the buffer.
+    /// Events dropped since the last successful send, because the buffer was full.
     lost: u64,
 }
 
@@ -54,13 +54,13 @@ impl RecorderThread {
             }
             Ok(()) => {}
             Err(TrySendError::Full(_)) => self.lost += 1,
-            // The thread has ended after it warned.
+            // The writer thread has exited, and has already logged a warning.
             Err(TrySendError::Disconnected(_)) => self.events = None,
         }
     }
 }
 
-/// Starts a recording in a new file. Later errors become warnings in `sink`: a full disk must not end the screen.
+/// Starts recording to a new file. Later errors become warnings in `sink`: a full disk must not close the dashboard.
 pub(super) fn start_recording(
     path: &Path,
     setup: &Setup,

@@ -75,7 +75,7 @@ pub struct Picture {
     pub keys: String,
     pub size: (u16, u16),
     pub theme: String,
-    /// Time since the beginning; `None` is the end.
+    /// Offset from the start of the recording. `None` means the end.
     pub at: Option<Duration>,
 }
 
@@ -118,7 +118,7 @@ pub(super) fn open_recording(path: &Path) -> Result<Recording, Failure> {
 }
 
 fn write(path: &Path, svg: &str) -> Outcome {
-    // Only the owner can read it, as with recordings.
+    // Like recordings, screenshots are readable only by their owner.
     create_file(path, 0o600, true)
         .and_then(|mut file| file.write_all(svg.as_bytes()))
         .map_err(|e| Failure::failed(format!("can't write {}: {e}", path.display())))

@@ -1,4 +1,4 @@
-//! Settings: options win over environment variables, then come the configuration file and the defaults.
+//! Settings. In order of precedence: options, environment variables, the configuration file, defaults.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|v| !v.is_empty())
 }
 
-/// Path of the configuration file, and whether it was given.
+/// Path of the configuration file, and whether `--config` or `PGWAKE_CONFIG` set it.
 fn config_path(flag: Option<&Path>) -> (Option<PathBuf>, bool) {
     let named = flag.map(Path::to_owned).or_else(|| variable("PGWAKE_CONFIG").map(PathBuf::from));
     match named {
@@ -38,7 +38,7 @@ fn config_path(flag: Option<&Path>) -> (Option<PathBuf>, bool) {
     }
 }
 
-/// Reads the configuration file. It must exist only if it was given.
+/// Reads the configuration file. A missing file is an error only if its path was set explicitly.
 pub(super) fn load(connect: &Connect) -> Result<LoadedSettings, Failure> {
     let (path, named) = config_path(connect.config.as_deref());
     let Some(path) = path else {
@@ -71,7 +71,7 @@ pub(super) fn load(connect: &Connect) -> Result<LoadedSettings, Failure> {
     Ok(LoadedSettings { settings, path: Some(path), exists: true })
 }
 
-/// Changes a setting of the file by an option of the same name.
+/// Overrides a setting with the value of the command-line option of the same name.
 pub(super) fn set_option(
     settings: &mut Settings,
     (table, key): (&str, &str),
@@ -92,7 +92,7 @@ pub(super) fn ensure_private(path: &Path, danger: &str) -> Outcome {
     })
 }
 
-/// The target's name in `@production`.
+/// Extracts the target name from an argument such as `@production`.
 fn target_name<'a>(connect: &'a Connect, text: Option<&'a str>) -> Option<&'a str> {
     [text, connect.dbname.as_deref()].into_iter().flatten().find_map(|t| t.strip_prefix('@'))
 }
@@ -119,7 +119,7 @@ pub(super) fn profile_files(connect: &Connect) -> Result<Vec<PathBuf>, Failure> 
     Ok(toml_files(&load(connect)?, "profiles"))
 }
 
-/// The `.toml` files of a folder next to the configuration file, sorted by name. None if the folder doesn't exist.
+/// The `.toml` files in a folder next to the configuration file, sorted by name. Empty if the folder doesn't exist.
 fn toml_files(found: &LoadedSettings, folder: &str) -> Vec<PathBuf> {
     let folder = found.path.as_ref().map(|path| path.with_file_name(folder));
     let entries = folder.and_then(|folder| std::fs::read_dir(folder).ok()).into_iter().flatten();
@@ -166,11 +166,11 @@ pub(super) fn screen_options(
     options
 }
 
-/// Options that make a command act on the same queue, as they were given. A password is never among them.
+/// Rebuilds the user's options, so that a suggested command targets the same server and `queue`. Omits passwords.
 pub(super) fn same_queue(connect: &Connect, settings: &[Setting], queue: &str) -> String {
     let of_queue = |text: &&String| Profile::find(text).is_ok_and(|p| p.name == queue);
     let given_profile = connect.profile.iter().find(of_queue).map(String::as_str);
-    // `river:shop` is one of several tables of a profile. Queues of your own have no profile.
+    // `river:shop` names one of the tables of profile `river`. User-created queues have no named profile.
     let of_name = queue.split(':').next().filter(|name| Profile::find(name).is_ok());
     let profile = given_profile.or(of_name);
     let queue = connect.queue.as_deref().or(Some(queue).filter(|_| profile.is_none()));

@@ -15,10 +15,10 @@ use crate::tui::terminal;
 const CLOSE_SESSIONS: Duration = Duration::from_secs(1);
 
 pub(super) enum Request {
-    /// End gracefully, with the name of the signal.
+    /// Shut down gracefully. Holds the signal's name.
     Quit(&'static str),
     Suspend,
-    /// The program was suspended and runs again.
+    /// The program was resumed after a suspension.
     Resume,
 }
 
@@ -82,13 +82,13 @@ impl Signals {
         };
         let _ = timeout(CLOSE_SESSIONS, closed).await;
         terminal::stop()?;
-        // This process also received the signal that it sent to the whole job.
+        // Consume our own copy of the SIGTSTP that we sent to the whole shell job.
         self.suspend.recv().await;
         Ok(())
     }
 }
 
-/// `nohup` and shells without job control start programs that must ignore some signals.
+/// Installs a handler unless the signal is ignored, as it can be under `nohup` or a shell without job control.
 fn unless_ignored(kind: SignalKind) -> io::Result<Option<Signal>> {
     if terminal::is_ignored(kind.as_raw_value()) { Ok(None) } else { signal(kind).map(Some) }
 }

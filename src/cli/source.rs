@@ -29,10 +29,10 @@ pub(super) struct Live {
     pub intents: mpsc::Sender<Intent>,
     /// Zero of the monotonic clock.
     pub start: Instant,
-    /// How long the machine had slept at `start`.
+    /// The machine's total time in system sleep, as of `start`.
     pub asleep: Duration,
     pub recorder: Option<Recorder>,
-    /// Dropped events that were reported.
+    /// Number of dropped events that were already reported.
     pub dropped: u64,
 }
 
@@ -44,7 +44,7 @@ impl Source {
         }
     }
 
-    /// The current time. In a replay it's that of the recording, and `app` gets all events up to then.
+    /// Returns the current time. A replay returns the recording's time, and applies all events up to then to `app`.
     pub(super) fn advance_to_now(&mut self, app: &mut App) -> Now {
         match self {
             Self::Live(live) => {
@@ -57,7 +57,8 @@ impl Source {
         }
     }
 
-    /// Waits for the next event. `None` means that one of the recording is due, which [`Source::advance_to_now`] adds. Cancel-safe.
+    /// Waits for the next event. A live source returns it. A replay returns `None` once a recorded event is due, and
+    /// the caller applies that event by calling [`Source::advance_to_now`]. Cancel-safe.
     pub(super) async fn next(&self) -> Option<Event> {
         match self {
             Self::Live(live) => Some(live.feed.next().await),
@@ -83,7 +84,7 @@ impl Source {
         }
     }
 
-    /// Passes an intent on without ever waiting. The error says why that's impossible.
+    /// Sends an intent to the network thread or the player without blocking. The error says why it was refused.
     pub(super) fn send(&mut self, intent: Intent) -> Result<(), &'static str> {
         match self {
             Self::Live(live) => match live.intents.try_send(intent) {

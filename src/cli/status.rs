@@ -33,18 +33,18 @@ pub struct StatusArgs {
     pub interval: Duration,
 }
 
-/// Time between the first three samples. It takes two of these pauses to notice that nothing announces new jobs.
+/// Interval between the first three samples. It takes two intervals to detect that jobs arrive without wake-ups.
 const BETWEEN_SAMPLES: Duration = Duration::from_millis(750);
 
-/// Longest wait for the session that listens. Far from the server, it takes many round trips to connect.
+/// How long to wait for the LISTEN session. Connecting takes many round trips, which is slow to a distant server.
 const LISTEN_WITHIN: Duration = Duration::from_secs(5);
 
-/// Queues that were watched for a moment, so that their rates are known.
+/// Queues that have been sampled a few times, so that their rates are known.
 pub(super) struct Watched {
     pub(super) sampler: Sampler,
     pub(super) slow: SlowSampler,
     listener: Listener,
-    /// Whether it was connected at the last sample.
+    /// Whether the listener was connected at the last sample.
     is_listening: bool,
     wakes: broadcast::Receiver<Wake>,
     last_sample: Instant,
@@ -63,7 +63,7 @@ impl Watched {
         let channels = queue::channels(sampler.queues());
         let config = ListenConfig::new(conninfo, channels).map_err(Failure::failed)?;
         let listener = Listener::start(config, Arc::new(|_| {}));
-        // Wake-ups count only between samples during which it was connected.
+        // Wait for the listener: wake-ups between two samples count only if it was connected at both.
         let mut state = listener.state();
         let connected = state.wait_for(|state| !matches!(state, ListenState::Starting));
         let _ = timeout(LISTEN_WITHIN, connected).await;
@@ -106,13 +106,13 @@ impl Watched {
         Ok(())
     }
 
-    /// Wake-ups by channel. `None` if the listener wasn't connected all the time.
+    /// Wake-ups per channel. `None` unless the listener was connected at both this sample and the previous sample.
     fn heard_since_last_sample(&mut self) -> Option<HashMap<String, u64>> {
         let mut heard: HashMap<String, u64> = HashMap::new();
         loop {
             match self.wakes.try_recv() {
                 Ok(wake) => *heard.entry(wake.channel).or_default() += wake.count,
-                // The oldest ones were dropped. The others still show that wake-ups arrive.
+                // The oldest wake-ups were dropped. The rest still show that wake-ups arrive.
                 Err(TryRecvError::Lagged(_)) => {}
                 Err(_) => break,
             }
@@ -132,7 +132,7 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
     loop {
         let (server, samples, tracker) = (watched.sampler.server(), &watched.samples, &watched.tracker);
         let text = if args.json {
-            // With --watch, one object per line is easier to read for programs.
+            // With --watch, print one object per line, which is easier to parse.
             let value = export::status(server, samples, tracker);
             if args.watch { value.to_string() } else { format!("{value:#}") }
         } else {
@@ -145,7 +145,7 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
         sleep(longest.map_or(args.interval, |needed| needed.max(args.interval))).await;
         watched.sample().await?;
         if last_backlog.elapsed() >= backlog_interval {
-            // If this fails, the older figures stay, with their time.
+            // If this fails, the previous figures are kept with their timestamps.
             let backlogs = watched.slow.pass().await.unwrap_or_default();
             backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
             last_backlog = Instant::now();

@@ -1,4 +1,4 @@
-//! `pgwake tour`: plays a real incident from a recording inside the program, with a sentence for each step.
+//! `pgwake tour`: replays a real incident from an embedded recording, with a caption for each step.
 
 use std::time::{Duration, Instant};
 

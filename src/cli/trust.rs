@@ -53,7 +53,7 @@ fn ask(owner: &UntrustedOwner, why: &str) -> Result<Option<String>, Failure> {
 /// Name of a file in the state folder. Each line holds a server, a database and an owner.
 const TRUSTED: &str = "trusted";
 
-/// Loads earlier answers. Under sudo, the home folder may belong to another user, whose answers don't count.
+/// Loads the owners trusted earlier. Ignores the file if another user can change it, as can happen under sudo.
 pub(super) fn load_trusted_owners() -> Vec<String> {
     let ours = state_file(TRUSTED).filter(|path| matches!(others_may_change(path), Ok(None)));
     let text = ours.and_then(|path| std::fs::read_to_string(path).ok()).unwrap_or_default();

@@ -93,12 +93,12 @@ Environment variables of the command:
   PGWAKE_SCAN_REASON      scan that found the job: startup, notify, fallback or reconnect
   PGWAKE_IDEMPOTENCY_KEY  the same for every attempt of a job";
 
-/// After Ctrl-Z: how long running jobs may take to finish before their commands get SIGTERM. Someone waits for the shell.
+/// How long running jobs may take after Ctrl-Z before their commands get SIGTERM. Short, because the user is waiting.
 const SUSPEND_GRACE: Duration = Duration::from_secs(1);
-/// A second signal within this time is the same request: the shell and the kernel both send one, and so does `timeout`.
+/// Signals this close together count as one request: the shell, the kernel and `timeout` can each send a signal.
 const SAME_REQUEST: Duration = Duration::from_secs(1);
-/// A second `Stop::stop` ends the grace time. It's repeated this often, because two calls in quick succession can count
-/// as one.
+/// How often to repeat the second `Stop::stop`, which ends the grace period. Repeating is needed because two calls in
+/// quick succession can count as one.
 const REPEAT_STOP: Duration = Duration::from_millis(250);
 /// Exit code of `--until-empty` when due jobs are left.
 const JOBS_LEFT: u8 = 3;
@@ -194,7 +194,7 @@ struct Worker {
 
 #[derive(Default)]
 struct Requests {
-    /// To quit: the time of the last signal, and how many there were.
+    /// Time of the last quit signal, and the number of quit signals so far.
     quit: Option<(Instant, u32)>,
     suspend: bool,
     /// When to stop waiting for running jobs.
@@ -273,7 +273,7 @@ impl Worker {
                 requests.quit = Some((now, 1));
                 stop.stop();
             }
-            // A closing terminal sends several of these, which doesn't mean that anyone is impatient.
+            // A closing terminal sends several SIGHUPs, so a repeat doesn't escalate the shutdown.
             (Request::Quit("SIGHUP"), _) => {}
             (Request::Quit(_), Some((last, _))) if now < last + SAME_REQUEST => {}
             (Request::Quit(_), Some((_, 1))) => {

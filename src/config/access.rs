@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use etcetera::BaseStrategy;
 use rustix::process::geteuid;
 
-/// Finds out whether users other than this one and root can change the file at `path`, by writing to it or by
-/// replacing one of its folders or links. Returns how, or `None` if they can't.
+/// Checks whether anyone but the current user and the root user can change the file at `path`, by writing to it or by
+/// replacing a folder or symlink in the path. Returns how they could, or `None` if they can't.
 pub fn others_may_change(path: &Path) -> io::Result<Option<String>> {
     let path = std::path::absolute(path)?;
-    // start at the root, so that a link is followed only if nobody else can have created it
+    // Check from `/` downwards, so that a symlink is followed only if no other user could have created it.
     if let Some(folder) = path.parent()
         && let Some(why) = others_may_change(folder)?
     {
@@ -27,14 +27,14 @@ pub fn others_may_change(path: &Path) -> io::Result<Option<String>> {
     }
     // in a sticky folder, such as /tmp, only the owner of a file can replace it
     let is_sticky = about.is_dir() && about.mode() & 0o1000 != 0;
-    // by convention, a group with the same number as a user has only that user
+    // by convention, a group whose gid equals a user's uid has no other members
     let is_private_group = about.gid() == about.uid() && about.uid() != 0;
     let others = if is_private_group { 0o002 } else { 0o022 };
     let is_open = about.mode() & others != 0 && !is_sticky;
     Ok(is_open.then(|| format!("other users can write to {}", path.display())))
 }
 
-/// Fails for root if other users could have put `path` there, or could redirect it to another file.
+/// If pgwake runs as the root user, fails when other users could have created `path` or could redirect it elsewhere.
 fn ensure_not_redirected(path: &Path) -> io::Result<()> {
     let path = std::path::absolute(path)?;
     let existing = path.ancestors().find(|p| fs::symlink_metadata(p).is_ok());
@@ -50,7 +50,7 @@ pub fn create_file(path: &Path, mode: u32, may_replace: bool) -> io::Result<File
     ensure_not_redirected(path)?;
     let mut options = File::options();
     options.write(true).mode(mode);
-    // if it doesn't exist yet, nobody else may create it meanwhile
+    // `create_new` fails if somebody else creates the file after this check
     let is_new = !may_replace || fs::symlink_metadata(path).is_err();
     if is_new { options.create_new(true) } else { options.truncate(true) }.open(path)
 }
@@ -64,8 +64,8 @@ pub fn state_file(name: &str) -> Option<PathBuf> {
 /// Opens or creates a log file that only this user can read.
 ///
 /// # Errors
-/// The file can't be opened. For root, also when other users can change the folder: they could redirect root's
-/// writes to another file.
+/// The file can't be opened, or pgwake runs as the root user and other users can change the folder. They could then
+/// redirect the writes to another file.
 pub fn open_private_log(path: &Path) -> io::Result<File> {
     if let Some(folder) = path.parent() {
         ensure_not_redirected(folder).map_err(|e| {

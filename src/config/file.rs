@@ -111,7 +111,7 @@ const TARGETS: &str = r##"
 fn set(settings: &mut Settings, section: &str, entry: &Entry) -> Result<(), Mistake> {
     let path = if section.is_empty() { entry.key.clone() } else { format!("{section}.{}", entry.key) };
     if path == "alerts.notify" {
-        // The bell has replaced the desktop notifications.
+        // `alerts.notify` is the old setting for desktop notifications. It now turns on the bell.
         settings.bell |= !matches!(&entry.value, Value::String(text) if text == "off");
         return Ok(());
     }
@@ -139,7 +139,7 @@ fn keymap(section: &Section, line: usize) -> Result<Keymap, Mistake> {
             name => name,
         };
         if name == "claim-plan" {
-            continue; // doctor has replaced it
+            continue; // removed action, replaced by `pgwake doctor`
         }
         let Some(binding) = KEYS.iter().find(|b| b.action.name() == name) else {
             let names: Vec<String> = KEYS.iter().map(|b| b.action.name()).collect();

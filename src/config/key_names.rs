@@ -25,7 +25,7 @@ pub enum Key {
     F(u8),
 }
 
-/// Names of special keys. The first one of a key is displayed, all can be read.
+/// Names of special keys. If a key has several names, all are accepted and the first is displayed.
 const NAMES: [(Key, &str); 18] = [
     (Key::Char(' '), "space"),
     (Key::Enter, "Enter"),
@@ -62,7 +62,7 @@ impl fmt::Display for Key {
 impl FromStr for Key {
     type Err = String;
 
-    /// Reads `r`, `R`, `Ctrl-L`, `space`, `Enter`, `PgUp`, `F5`, `Up` or `↑`. Names work in any case.
+    /// Parses `r`, `R`, `Ctrl-L`, `space`, `Enter`, `PgUp`, `F5`, `Up` or `↑`. Key names are case-insensitive.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if let Some((key, _)) = NAMES.iter().find(|(_, name)| name.eq_ignore_ascii_case(text)) {
             return Ok(*key);

@@ -12,11 +12,11 @@ impl Default for Keymap {
 }
 
 impl Keymap {
-    /// Replaces the default keys of these actions. Other actions lose the keys that these take, so that a file stays valid when
-    /// a new release has more keys.
+    /// Replaces the default keys of the actions in `changes`, and unbinds the new keys from other actions. That keeps a
+    /// configuration file valid when a new release adds default keys.
     ///
     /// # Errors
-    /// Two of these actions share a key, or an action can't have this key.
+    /// Two changed actions share a key, or a key isn't allowed for its action.
     pub fn with_changes(changes: Vec<(Action, Vec<Key>)>) -> Result<Self, String> {
         let mut map = Self::default();
         let (mut changed, mut others): (Vec<_>, Vec<_>) =
@@ -78,7 +78,7 @@ impl Keymap {
     }
 }
 
-/// Replay keys win over all others, so they can't conflict with them.
+/// Replay keys take precedence, so a replay binding can only conflict with another replay binding.
 fn can_conflict(a: &Binding, b: &Binding) -> bool {
     (a.scope == Scope::Replay) == (b.scope == Scope::Replay)
 }

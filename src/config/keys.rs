@@ -77,7 +77,6 @@ impl Action {
         name
     }
 
-    /// The screen that this action shows.
     pub fn screen(self) -> Option<Screen> {
         match self {
             Self::Show(screen) => Some(screen),
@@ -100,7 +99,7 @@ impl Action {
         )
     }
 
-    /// Whether it opens or changes what's selected in the list.
+    /// Whether this action opens or changes the selected row.
     pub fn is_about_a_row(self) -> bool {
         let is_about_all =
             matches!(self, Self::ReleaseExpired | Self::RetryAll | Self::Wake | Self::Worker);
@@ -118,9 +117,9 @@ pub enum Scope {
     Everywhere,
     /// Screens with leases or the workers that have them: Overview, Leases and Workers.
     Leases,
-    /// The list of types.
+    /// The list of job types.
     Types,
-    /// Lists of jobs and of causes.
+    /// Lists of jobs and of failure causes.
     Jobs,
     Sessions,
     WakeUps,
@@ -130,7 +129,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Where the keys work, if a person can go there.
+    /// Describes where this scope's keys work. `None` if the scope isn't a particular screen or list.
     pub fn place(self) -> Option<&'static str> {
         match self {
             Self::Everywhere | Self::Demo | Self::Replay => None,
@@ -150,7 +149,7 @@ pub struct Binding {
     pub keys: Cow<'static, [Key]>,
     /// Footer label of a word or two. Empty: not in the footer.
     pub short: &'static str,
-    /// Importance in the footer, 0 first. The highest numbers are dropped when room is short.
+    /// Priority in the footer, 0 is highest. When space runs out, the largest numbers are dropped first.
     pub rank: u8,
     pub help: &'static str,
 }

@@ -47,7 +47,7 @@ fn read_table(table: &DeTable<'_>, line_at: &impl Fn(usize) -> usize) -> Result<
             out.sections.push((name, line, read_table(inner, line_at)?));
             continue;
         }
-        // the error of the library would quote the number, which may be a password
+        // the toml crate's error would include the number, which may be a password
         let value = Value::deserialize(value.clone().into_deserializer()).map_err(|_| {
             (Some(line), format!("{name}: this number is too large; if it's text, put it in quotes"))
         })?;

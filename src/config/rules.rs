@@ -1,4 +1,4 @@
-//! Checks for each kind of value in the configuration file. Errors continue the setting's name: `mouse: must be …`.
+//! Validates each kind of configuration value. Error messages are appended to the setting's name: `mouse: must be …`.
 
 use std::time::Duration;
 
@@ -90,7 +90,7 @@ pub(super) fn handler(value: &Value) -> Checked<Option<HandlerKind>> {
     .map_err(|()| "must be \"auto\", \"exec\", \"noop\" or \"simulate\"".to_owned())
 }
 
-/// A program and its arguments. A single text is refused, because it would look as if a shell ran it.
+/// A program and its arguments. A single string is rejected, because it would suggest that a shell runs it.
 pub(super) fn command(value: &Value) -> Checked<Vec<String>> {
     let wrong =
         || "must be a list: a program and its arguments, such as [\"./job\", \"--flag\"]".to_owned();

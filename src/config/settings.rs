@@ -169,7 +169,7 @@ pub struct WorkerSettings {
     pub lease: Duration,
     /// Look for jobs after this long without a wake-up. With 15 to 60 s, no job waits longer than a minute.
     pub fallback: Duration,
-    /// Wait this long after the first wake-up, so that one scan answers several (100–300 ms). More wake-ups don't
+    /// Wait this long (100–300 ms) after the first wake-up, so that one scan covers several. Later wake-ups don't
     /// extend the wait.
     pub debounce: Duration,
     /// When the queue was idle, scan at once after a wake-up.
@@ -182,7 +182,7 @@ pub struct WorkerSettings {
     pub grace: Duration,
     /// How often the worker updates its row in `pgwake.workers`.
     pub heartbeat: Duration,
-    /// Pause before the first retry. It doubles with each failure, plus a random part.
+    /// Delay before the first retry. It doubles with each failure, plus jitter.
     pub backoff: Duration,
     /// Longest pause before a retry.
     pub backoff_max: Duration,

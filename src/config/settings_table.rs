@@ -12,7 +12,7 @@ use super::settings::{HandlerKind, Settings};
 use crate::text::{keep_text, time_text};
 
 pub(super) struct Setting {
-    /// Table of the file. Empty: top level.
+    /// TOML table that contains the setting. Empty: top level.
     pub(super) section: &'static str,
     pub(super) key: &'static str,
     pub(super) help: &'static str,
@@ -21,7 +21,7 @@ pub(super) struct Setting {
     pub(super) get: fn(&Settings) -> String,
 }
 
-/// Tables of the file in the order of the example, each with its explanation.
+/// TOML tables with their explanations, in the order they appear in the example file.
 pub(super) const SECTIONS: &[(&str, &str)] = &[
     ("", ""),
     ("thresholds", "Limits. A number beyond its limit needs attention."),

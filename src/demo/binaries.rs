@@ -9,7 +9,7 @@ use super::user::{User, background};
 use crate::demo::error::ServerError;
 use crate::postgres::OLDEST_SERVER;
 
-/// Folders that distributions use: parent, start of the entry's name, path below the entry.
+/// Folders that distributions use, as (parent folder, prefix of the subfolder's name, path within the subfolder).
 const USUAL_FOLDERS: &[(&str, &str, &str)] = &[
     ("/usr/lib/postgresql", "", "bin"),   // Debian, Ubuntu
     ("/usr", "pgsql-", "bin"),            // packages of postgresql.org for RPM systems
@@ -59,8 +59,8 @@ impl Binaries {
         self.dir.join(name)
     }
 
-    /// Follows links to the real folder, as `initdb` finds the `postgres` and the share files of its own version there.
-    /// The error continues the sentence "no server binaries in this folder".
+    /// Resolves symlinks, because `initdb` finds its matching `postgres` and share files from its real folder. The
+    /// error is a suffix for the message "no server binaries in this folder".
     fn in_folder(dir: &Path) -> Result<Self, String> {
         let real = ["postgres", "initdb"]
             .iter()
@@ -69,7 +69,7 @@ impl Binaries {
         let Some(found) = real.chain([dir.to_owned()]).find(|d| has_both(d)) else {
             return Err(String::new());
         };
-        // as the user who will run it, since the folder may belong to that user
+        // Run `postgres` as the server's user, not as root: the folder may belong to that user.
         let user = User::instead_of_root().ok().flatten();
         let output = background(&found.join("postgres"), user.as_ref())
             .arg("--version")
@@ -97,7 +97,7 @@ fn parse_version(output: &str) -> Option<String> {
     word.starts_with(|c: char| c.is_ascii_digit()).then(|| word.to_owned())
 }
 
-/// Major and minor version, to compare. A beta has minor 0.
+/// Major and minor version as a sort key. A beta has minor 0.
 fn version_key(version: &str) -> (u32, u32) {
     let mut parts = version
         .split(|c: char| !c.is_ascii_digit())
@@ -107,7 +107,7 @@ fn version_key(version: &str) -> (u32, u32) {
     (major, minor)
 }
 
-/// The newest version comes first.
+/// Returns all usable installations in `places`, newest version first.
 fn search_folders(places: &[(&str, &str, &str)]) -> Vec<Binaries> {
     let mut found = Vec::new();
     for (parent, begins, below) in places {
@@ -135,8 +135,8 @@ mod tests {
         tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o755)).tempdir().unwrap()
     }
 
-    /// Another process writes the files. If this one did, a process started by a parallel test could inherit them open
-    /// for writing, and they couldn't be run ("text file busy").
+    /// Writes fake binaries from a child process. If this process wrote them, a process spawned by a parallel test
+    /// could inherit the open descriptors, and running the files would fail with "text file busy".
     fn write_fakes(dir: &Path, version: &str) {
         let script = r#"mkdir -p "$1" && cd "$1" && for name in initdb postgres; do
             printf '#!/bin/sh\necho "%s (PostgreSQL) %s"\n' $name "$2" >$name && chmod 755 $name

@@ -11,7 +11,7 @@ use crate::postgres::Purpose;
 use crate::queue;
 
 const LOCKED: usize = 200;
-/// Notifications of about 8 kB each: 32 MB, which no socket buffer holds, and 0.4 % of the notification queue.
+/// Notifications to send, about 8 kB each. 32 MB exceeds any socket buffer, and fills 0.4 % of the notification queue.
 const NOTIFICATIONS: i64 = 4000;
 
 pub(super) struct Blocker {
@@ -27,7 +27,7 @@ impl Blocker {
 }
 
 impl Demo {
-    /// Starts to block the queue, or stops it if this fault blocks it already.
+    /// Starts a blocking fault, or ends it if it's already active.
     pub(super) async fn toggle_blocker(&self, fault: Fault) -> Result<String, DemoError> {
         match self.blockers.lock().await.entry(fault) {
             Entry::Occupied(entry) => self.unblock(fault, &entry.remove()).await,
@@ -48,7 +48,7 @@ impl Demo {
     async fn unblock(&self, fault: Fault, blocker: &Blocker) -> Result<String, DemoError> {
         let session = self.session(Purpose::Command).await?;
         if fault == Fault::HoldCommit {
-            // the waiting commit succeeds then, and nothing is lost
+            // This lets the waiting commit succeed, so nothing is lost.
             queue::block_synchronous_commits(&session, false).await?;
             return Ok("commits no longer wait for a standby".to_owned());
         }
@@ -92,10 +92,10 @@ impl Demo {
     }
 
     async fn lock_rows(&self) -> Result<(Blocker, String), DemoError> {
-        // workers would run new jobs, and nobody would notice the locked ones
+        // Pause the producers: while workers keep running new jobs, nobody would notice the locked jobs.
         self.controls.set_paused(true);
         let producer = self.producer().await?;
-        // the jobs become due only after they are locked, so that no worker takes one before
+        // The jobs become due only after they are locked, so that no worker claims them first.
         producer.add_later(LOCKED, TimeDelta::seconds(2)).await?;
         let session = self.session(Purpose::Command).await?;
         let locked = queue::lock_ready(&session).await?;
@@ -103,7 +103,7 @@ impl Demo {
         producer.jobs.wake(&producer.session).await?;
         let pid = session.pid();
         let controls = self.controls.clone();
-        // whoever ends the session: this fault, or somebody on the Sessions screen
+        // Resume the producers when the session ends, whether through this fault or from the Sessions screen.
         self.worker_config.runtime.spawn(async move {
             session.wait_ended().await;
             controls.set_paused(false);

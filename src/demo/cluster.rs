@@ -19,7 +19,7 @@ pub(super) fn server_command(program: &Path, folder: &Folder) -> Command {
     for (name, _) in std::env::vars_os().filter(|(n, _)| n.as_encoded_bytes().starts_with(b"PG")) {
         command.env_remove(name);
     }
-    // messages in English, as tests and drills read them
+    // Force English messages, because tests and drills match on them.
     command.env("LC_ALL", "C").env_remove("LANGUAGE");
     command.current_dir(folder.path());
     command
@@ -111,12 +111,12 @@ pub(super) fn last_reason(mut log: &File, offset: u64) -> String {
     reason_line(&String::from_utf8_lossy(&new))
 }
 
-/// Returns the last line with an error, or else the last one, without time and pid and safe to print.
+/// Returns the last error line, or else the last line. Strips timestamp and pid, and makes the text safe to print.
 fn reason_line(text: &str) -> String {
     let lines: Vec<&str> = text.lines().filter(|l| !l.trim().is_empty()).collect();
     let gives_a_reason = |l: &&str| ["FATAL:", "PANIC:", "error:"].iter().any(|word| l.contains(word));
     let mut at = lines.iter().rposition(gives_a_reason).unwrap_or(lines.len().saturating_sub(1));
-    // after "configuration file contains errors", the line before names the error
+    // The actual error is on the line before "configuration file contains errors".
     if at > 0 && lines[at].contains("contains errors") {
         at -= 1;
     }

@@ -11,13 +11,13 @@ use crate::postgres::{Purpose, Session};
 use crate::queue;
 use crate::text::counted;
 
-/// Jobs that are added while no worker is there.
+/// Number of jobs to add while no worker is running.
 const MISSED: usize = 100;
 
 impl Demo {
     /// Injects one fault and says what happened. The LISTEN sessions it kills include the dashboard's.
     pub async fn inject(&self, fault: Fault) -> Result<String, DemoError> {
-        // If this fails, go on: the fault may remove the lock that `end_lesson` waits for.
+        // Continue on error: the fault may release the lock that `end_lesson` waits for.
         let was_in_lesson = self.end_lesson().await.unwrap_or(true);
         match fault {
             Fault::PauseProducers if was_in_lesson => {
@@ -83,7 +83,7 @@ impl Demo {
     async fn freeze_listener(&self) -> Result<String, DemoError> {
         let session = self.session(Purpose::Command).await?;
         let mut pids = queue::listeners(&session).await?;
-        // the sessions of other faults are no workers
+        // Skip listeners that other faults started: they aren't workers.
         let blockers = self.blockers.lock().await;
         pids.retain(|pid| !blockers.values().any(|blocker| blocker.pids.contains(pid)));
         let pid = fastrand::choice(&pids).copied().ok_or(DemoError::NoListener)?;
@@ -92,7 +92,7 @@ impl Demo {
         let (server, frozen_for) = (self.server.clone(), self.worker_config.options.frozen_for);
         self.worker_config.runtime.spawn(async move {
             tokio::time::sleep(frozen_for).await;
-            // the demo may be over, or the session
+            // Ignore errors: the demo or the session may have ended by now.
             let _ = server.control(move |server| server.thaw_backend(pid)).await;
         });
         let seconds = frozen_for.as_secs();

@@ -44,7 +44,7 @@ impl Folder {
         fs::create_dir(&sockets).map_err(failed)?;
         let reaper = Reaper::watch(path, user.as_ref())
             .map_err(|source| ServerError::Spawn { program: "/bin/sh".into(), source })?;
-        // the folder itself last: until then, nobody else can enter it
+        // Hand over the parent folder last, so that nobody else can enter it until everything is set up.
         for dir in [&sockets, path] {
             // in case the umask removed a bit
             fs::set_permissions(dir, fs::Permissions::from_mode(0o700)).map_err(failed)?;
@@ -72,15 +72,15 @@ impl Folder {
 impl Drop for Folder {
     fn drop(&mut self) {
         drop(self.reaper.take());
-        // the reaper was killed: a new one, dropped at once, removes the folder
+        // If the folder still exists, the reaper was killed. Starting and dropping a new reaper removes the folder.
         if self.path.exists() {
             let _ = Reaper::watch(&self.path, self.user.as_ref());
         }
     }
 }
 
-/// Chooses where to create the folder: `temp`, or `/tmp` if a socket's path would be too long, or if the server runs as
-/// another user who can't work there, or others could replace the folder.
+/// Chooses the parent folder: normally `temp`. Falls back to `/tmp` if `temp` is relative or too long for a socket
+/// path. For another user's server, also if that user can't write there or others could replace the folder.
 fn choose_base(temp: &Path, for_another_user: bool) -> PathBuf {
     let fits = temp.as_os_str().len() + LONGEST_SOCKET <= SOCKET_PATH_MAX;
     let is_open = || {
@@ -113,7 +113,7 @@ mod tests {
         let closed = tempfile::tempdir().unwrap();
         assert_eq!(choose_base(closed.path(), true), Path::new("/tmp"));
         assert_eq!(choose_base(closed.path(), false), closed.path());
-        // there, others could replace the folder
+        // World-writable without the sticky bit: others could replace the folder.
         fs::set_permissions(closed.path(), fs::Permissions::from_mode(0o777)).unwrap();
         assert_eq!(choose_base(closed.path(), true), Path::new("/tmp"));
         fs::set_permissions(closed.path(), fs::Permissions::from_mode(0o1777)).unwrap();

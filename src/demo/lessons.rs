@@ -12,17 +12,17 @@ use crate::model::{Event, Expected, Guide, Lesson, Moments, ScanReason, Step, Ti
 use crate::postgres::{Purpose, Session};
 use crate::queue::{self, MomentReader};
 
-/// Workers that take part: those that don't crash.
+/// Number of workers in a lesson. The crashing worker doesn't take part.
 const WORKERS: usize = 3;
-/// Something that doesn't happen within this time isn't expected any more. Reports of workers take half a second.
+/// How long to wait before concluding that something won't happen. Worker reports take half a second to arrive.
 const QUIET: Duration = Duration::from_secs(2);
 const PATIENCE: Duration = Duration::from_secs(20);
-/// The timer of the workers in the lesson about it.
+/// The workers' fallback interval in the lesson about lost wake-ups.
 const SHORT_TIMER: Duration = Duration::from_secs(6);
 /// Notifications of 8 kB each, so that the notification queue visibly grows.
 const BALLAST: i64 = 100;
 const BURST: u64 = 1000;
-/// How far a busy worker may be wrong about the server's clock.
+/// Tolerance for a busy worker's estimate of the server's clock.
 const CLOCK_ERROR: Duration = Duration::from_millis(100);
 
 fn expected(lesson: Lesson) -> &'static [&'static str] {
@@ -61,12 +61,12 @@ fn expected(lesson: Lesson) -> &'static [&'static str] {
 
 struct Stage<'a> {
     demo: &'a Demo,
-    /// Workers report their steps as long as it's open.
+    /// Workers report their steps as long as this session is open.
     session: Session,
     reader: MomentReader,
     steps: Vec<Moments>,
     guide: Guide,
-    /// The last thing that the lesson did. Earlier steps of workers don't count.
+    /// Time of the lesson's last action. Worker steps before that time are ignored.
     acted: (Instant, DateTime<Utc>),
 }
 
@@ -124,7 +124,7 @@ impl Demo {
         Ok((stage.guide, stage.steps))
     }
 
-    /// Ends a lesson, if there's one that doesn't run any more: the producers go on, and all workers are back.
+    /// Leaves a finished lesson: resumes the producers and restarts all workers. Does nothing while a lesson runs.
     pub async fn end_lesson(&self) -> Result<bool, DemoError> {
         let Ok(mut in_lesson) = self.in_lesson.try_lock() else { return Ok(false) };
         if !*in_lesson {
@@ -155,7 +155,7 @@ impl Stage<'_> {
         *workers = Some(Workers::start(&config, false));
     }
 
-    /// Notes something that the lesson is about to do. This computer's clock is the server's.
+    /// Records an action that the lesson is about to take. The server is local, so it shares our clock.
     fn act(&mut self, who: Who, step: Step) {
         self.acted = (Instant::now(), Utc::now());
         let moments = vec![TimedStep { at: self.acted.1, step }];
@@ -172,7 +172,7 @@ impl Stage<'_> {
         self.act(Who::Producer, Step::Committed { jobs, wakeups });
     }
 
-    /// Numbers of steps since the last act, by worker.
+    /// Sums `number` over the steps since the last action, per worker. Omits workers whose sum is 0.
     fn count(&self, number: impl Fn(&Step) -> u64) -> BTreeMap<&Who, u64> {
         let mut counts = BTreeMap::new();
         let since = self.acted.1 - CLOCK_ERROR;
@@ -207,7 +207,7 @@ impl Stage<'_> {
         Ok(false)
     }
 
-    /// Ticks off the next expectation.
+    /// Records the outcome of the next open expectation.
     fn tick(&mut self, is_true: bool) {
         let seconds = self.acted.0.elapsed().as_secs_f64();
         if let Some(next) = self.guide.expected.iter_mut().find(|e| e.outcome.is_none()) {
@@ -300,7 +300,7 @@ impl Stage<'_> {
         self.wait_until(|s| s.done() == 3).await?;
         self.tick(heard() == 0);
         let pages = queue::notification_pages(&self.session).await?;
-        // The first and the last page may be shared.
+        // The first and last page may be shared with other notifications.
         self.tick(pages >= BALLAST - 2);
         self.act(listener.clone(), Step::Did("COMMIT".to_owned()));
         session.batch("commit", crate::postgres::DEADLINE).await?;
@@ -322,5 +322,5 @@ impl Stage<'_> {
     }
 }
 
-/// Work that is long enough to be seen on the screen.
+/// Payload of a job that runs long enough to be seen on the screen.
 const PAYLOAD: &str = r#"{"ms": 300}"#;

@@ -55,9 +55,9 @@ pub struct DemoOptions {
     pub fallback: Duration,
     /// Lease of the worker that crashes.
     pub doomed_lease: Duration,
-    /// It crashes by itself after about this time.
+    /// Approximate time after which the doomed worker crashes by itself.
     pub doomed_life: Duration,
-    /// A frozen server process continues after this time. Heartbeats notice it before.
+    /// How long a backend stays frozen. Long enough for heartbeats to detect the freeze.
     pub frozen_for: Duration,
     /// Receives notes, such as a crashed worker.
     pub sink: Option<Arc<dyn Sink>>,
@@ -116,7 +116,7 @@ pub struct Demo {
     blockers: Mutex<HashMap<Fault, Blocker>>,
     // how many publishers were crashed
     publishers: AtomicU64,
-    // the producers are paused, and older jobs put off; locked while a lesson runs
+    // True while a lesson has paused the producers and postponed older jobs. Locked while the lesson runs.
     in_lesson: Mutex<bool>,
     // last, so that it is dropped after everything that uses it
     server: SharedServer,
@@ -126,7 +126,7 @@ impl Demo {
     /// Starts a server, creates the queues, and starts producers and workers on the current runtime.
     pub async fn start(options: DemoOptions) -> Result<Self, DemoError> {
         let profiles = [Profile::find("jobs")?, Profile::find("outbox")?];
-        // a fault adds a standby that doesn't exist: only its own session may wait for it
+        // `Fault::HoldCommit` configures a nonexistent synchronous standby. Only that fault's session may wait for it.
         let mut server = options.server.clone();
         server.settings.push(("synchronous_commit".to_owned(), "local".to_owned()));
         let server = SharedServer::start(server).await?;
@@ -175,7 +175,7 @@ impl Demo {
         self.controls.rate()
     }
 
-    /// Stops the workers gracefully. Returns the place for the next ones.
+    /// Stops the workers gracefully. Returns the locked, empty slot, where the caller can store new workers.
     async fn stop_workers(&self) -> MutexGuard<'_, Option<Workers>> {
         let mut place = self.workers.lock().await;
         if let Some(workers) = place.take() {
@@ -184,8 +184,7 @@ impl Demo {
         place
     }
 
-    /// Stops producers and workers gracefully, then the server, and removes its folder. After an error they are
-    /// gone, too.
+    /// Stops producers and workers gracefully, then stops the server and removes its folder. Cleans up on error, too.
     pub async fn shutdown(self) -> Result<(), DemoError> {
         self.producers.abort();
         drop(self.stop_workers().await);
@@ -210,9 +209,9 @@ fn worker_settings(fallback: Duration) -> config::WorkerSettings {
         batch: 3,
         concurrency: 3,
         fallback,
-        // short, so that people see the bars shrink; workers renew it
+        // Short, so that the lease bars visibly shrink. Workers renew their leases.
         lease: LEASE,
-        // more than one worker handles in a window, so that the demo doesn't stall on a slow machine
+        // More jobs than a worker handles per budget window, so that the demo doesn't stall on a slow machine.
         budget: Some(600),
         grace: Duration::from_secs(3),
         ..config::WorkerSettings::default()

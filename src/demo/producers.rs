@@ -17,13 +17,13 @@ use crate::queue::{NewJob, Queue, enqueue_one_by_one};
 const TICK: Duration = Duration::from_millis(100);
 /// After an outage, make up for at most this much time, so that no flood follows.
 const CATCH_UP: Duration = Duration::from_secs(1);
-/// Seconds in which the rate rises and falls once, and by which share.
+/// Period of the rate's sine wave in seconds, and its amplitude as a fraction of the rate.
 const WAVE: (f64, f64) = (40.0, 0.4);
 /// Seconds between two bursts, and their share of all jobs.
 const BURSTS: (f64, f64) = (12.0, 0.25);
 const JOBS_PER_MESSAGE: f64 = 8.0;
 
-/// Job type, upper end of its share in percent, milliseconds of work.
+/// Job type, cumulative share in percent, average run time in milliseconds.
 const JOB_TYPES: &[(&str, u32, u32)] = &[
     ("mail", 38, 40),
     ("webhook", 63, 150),
@@ -59,7 +59,7 @@ impl Controls {
         self.paused.load(Ordering::Relaxed)
     }
 
-    /// Pauses the producers or lets them go on. Returns whether they were paused.
+    /// Pauses or resumes the producers. Returns whether they were paused before.
     pub(super) fn set_paused(&self, paused: bool) -> bool {
         self.paused.swap(paused, Ordering::Relaxed)
     }
@@ -183,7 +183,7 @@ pub(super) async fn produce(
     }
 }
 
-/// The step of a producer that is about to commit jobs. This computer's clock is the server's.
+/// The event for a producer that is about to commit jobs. The server is local, so it shares our clock.
 fn committed(jobs: &[NewJob], muted: bool) -> Event {
     let step = Step::Committed { jobs: jobs.len() as u64, wakeups: u64::from(!muted) };
     let moments = vec![TimedStep { at: Utc::now(), step }];
@@ -231,8 +231,8 @@ fn new_job(job_type: &str, ms: u32, fail: f64) -> NewJob {
     }
 }
 
-/// While wake-ups are muted, every job is due at once and succeeds. Retries and scheduled jobs make workers scan at a
-/// set time, and only fallback scans should find the others.
+/// While wake-ups are muted, every job is due immediately and succeeds. Retries and scheduled jobs would trigger timed
+/// scans, which would pick up jobs that only the fallback scan should find.
 fn random_job(muted: bool) -> NewJob {
     let pick = fastrand::u32(0..100);
     let (job_type, _, ms) = JOB_TYPES.iter().find(|(_, end, _)| pick < *end).unwrap_or(&JOB_TYPES[0]);

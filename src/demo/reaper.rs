@@ -15,9 +15,9 @@ pub(super) const MARKER: &str = "pgwake-throwaway";
 
 /// `$1` is the folder, `$2` the marker.
 ///
-/// The pid in `postmaster.pid` may be old and belong to another process by now. Ours has the data folder as its working
-/// directory (without `/proc`, its name has to do). SIGCONT is for a frozen postmaster, which then kills processes that
-/// hang after 5 s. A negative pid is a server of `initdb`: it ends when its files are gone, so the removal is repeated.
+/// The pid in `postmaster.pid` may have been reused. The script recognizes our postmaster by its working directory, the
+/// data folder (without `/proc`, by its name). SIGCONT wakes a frozen postmaster, which kills hung children after 5 s.
+/// A negative pid is `initdb`'s standalone backend. It exits once its files are gone, so the removal is retried.
 const SCRIPT: &str = r#"
 trap '' HUP INT TERM
 while read -r _; do :; done
@@ -61,7 +61,7 @@ pub(super) struct Reaper {
 }
 
 impl Reaper {
-    /// Starts the shell as the server's user, so that it can harm no more than the server could.
+    /// Starts the shell as the server's user, so that it can do no more harm than the server could.
     pub(super) fn watch(folder: &Path, user: Option<&User>) -> io::Result<Self> {
         let (read, write) = io::pipe()?;
         let mut command = background(Path::new("/bin/sh"), user);

@@ -24,13 +24,13 @@ use crate::demo::cluster::SUPERUSER;
 use crate::demo::error::ServerError;
 use crate::text::quote_conninfo;
 
-/// Includes crash recovery on a busy machine.
+/// Startup timeout, long enough for crash recovery on a busy machine.
 const START_WITHIN: Duration = Duration::from_secs(60);
 /// After this time, a fast stop becomes an immediate one.
 const FAST_WITHIN: Duration = Duration::from_secs(10);
-/// After 5 s of an immediate stop, the postmaster itself kills processes that hang.
+/// Timeout for an immediate stop. The postmaster itself kills hung children after 5 s.
 const IMMEDIATE_WITHIN: Duration = Duration::from_secs(10);
-/// Another program can take a free port before the server does.
+/// How many ports to try. Another program can take a free port before the server binds it.
 const PORT_TRIES: usize = 5;
 const PORT_TAKEN: &str = "could not create any TCP/IP sockets";
 const POLL: Duration = Duration::from_millis(5);
@@ -39,15 +39,15 @@ const POLL: Duration = Duration::from_millis(5);
 pub struct Options {
     /// Folder with `initdb` and `postgres`. If `None`, the usual places are searched.
     pub pg_bin: Option<PathBuf>,
-    /// With a password for the superuser, the server listens on 127.0.0.1, too, where every user of the machine can
-    /// connect. The socket needs no password: its folder is private.
+    /// The superuser's password. If set, the server also listens on 127.0.0.1, which every local user can reach. The
+    /// Unix socket needs no password, because its folder is private.
     pub password: Option<String>,
     /// Server settings, as `postgresql.conf` takes them, without quotes.
     pub settings: Vec<(String, String)>,
-    /// Files for the data folder, such as certificates: relative paths in settings start there.
+    /// Files to put in the data folder, such as certificates. Relative paths in settings resolve against that folder.
     pub files: Vec<(String, Vec<u8>)>,
-    /// Start with a copy of this server's folder, which must be stopped. With a file `standby.signal` and
-    /// `primary_conninfo`, it's a standby. Manual: "Setting Up a Standby Server".
+    /// Folder of a stopped server whose data is copied instead of running `initdb`. Add a `standby.signal` file and
+    /// `primary_conninfo` to make the copy a standby. Manual: "Setting Up a Standby Server".
     pub copy_of: Option<PathBuf>,
 }
 
@@ -232,7 +232,7 @@ impl Drop for Server {
     }
 }
 
-/// Whether the postmaster `pid` accepts connections, by line 8 of its lock file.
+/// Whether the postmaster `pid` accepts connections, according to line 8 of `postmaster.pid`.
 fn is_ready(data: &Path, pid: u32) -> bool {
     // the server's user may have replaced the file with a pipe or a device
     let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
@@ -240,7 +240,7 @@ fn is_ready(data: &Path, pid: u32) -> bool {
     let _ = rustix::fs::open(data.join("postmaster.pid"), flags, Mode::empty())
         .map(|file| File::from(file).take(4096).read_to_string(&mut text));
     let line = |n: usize| text.lines().nth(n - 1).unwrap_or_default().trim();
-    // line 1 tells it from the file of an earlier postmaster that was killed
+    // Check the pid on line 1, because a killed postmaster may have left a stale file.
     line(1) == pid.to_string() && matches!(line(8), "ready" | "standby")
 }
 
@@ -251,7 +251,7 @@ fn is_child_of(pid: u32, parent: u32) -> bool {
             let out = Command::new("ps").args(["-o", "ppid=", "-p", &pid.to_string()]).output();
             out.ok().and_then(|o| String::from_utf8(o.stdout).ok()?.trim().parse().ok())
         },
-        // the name in brackets can contain anything; state and parent follow the last bracket
+        // The command name in parentheses can contain anything. State and parent pid follow the last `)`.
         |stat| stat.rsplit(')').next()?.split_whitespace().nth(1)?.parse().ok(),
     );
     ppid == Some(parent)
@@ -265,7 +265,7 @@ pub(super) fn kill(pid: u32, signal: Signal) -> Result<(), ServerError> {
         .map_err(|e| ServerError::Signal { pid, source: e.into() })
 }
 
-/// Finds a port that nobody listens on. Without TCP, it only names the socket in the private folder.
+/// Finds a free port. Without TCP, the port is only used in the name of the Unix socket.
 fn free_port() -> u16 {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
         .and_then(|listener| listener.local_addr())

@@ -9,7 +9,7 @@ use super::{DemoError, Options, Server, ServerError};
 use crate::postgres::{self, Conninfo, Purpose, Session};
 use crate::queue::{self, profile::Profile};
 
-/// `None` after [`SharedServer::take`].
+/// A shared handle to the server. Holds `None` after [`SharedServer::take`].
 #[derive(Clone)]
 pub(super) struct SharedServer(Arc<Mutex<Option<Server>>>);
 
@@ -19,7 +19,7 @@ impl SharedServer {
         Ok(Self(Arc::new(Mutex::new(Some(server)))))
     }
 
-    /// Creates a database with these queues, which only hold practice jobs. Returns the way there, and a session.
+    /// Creates a database with these queues, marked as scratch. Returns its connection settings and an open session.
     pub(super) async fn create_queues(
         &self,
         database: &str,
@@ -38,7 +38,7 @@ impl SharedServer {
 
     fn conninfo(&self, database: &str) -> Result<Conninfo, DemoError> {
         let conninfo = Some(self.ask(|server| server.conninfo(database))?);
-        // without the environment, whose PG variables are for other servers
+        // Ignore the environment: its PG variables are meant for other servers.
         Ok(Conninfo::resolve(&postgres::Options { conninfo, ..postgres::Options::default() }, &|_| None)?)
     }
 

@@ -38,7 +38,7 @@ impl User {
 pub(super) fn background(program: &Path, user: Option<&User>) -> Command {
     let mut command = Command::new(program);
     if user.is_some() && cfg!(target_os = "linux") {
-        // in a session of its own, it can't type into root's terminal
+        // In its own session, the program can't inject input into root's terminal.
         command = Command::new("setsid");
         command.arg(program);
     } else {
@@ -52,7 +52,7 @@ pub(super) fn background(program: &Path, user: Option<&User>) -> Command {
     command
 }
 
-/// Waits for the end of a process. `None` if it still runs after this time.
+/// Waits for a process to exit. Returns `None` on timeout.
 pub(super) fn exit_within(child: &mut Child, within: Duration) -> io::Result<Option<ExitStatus>> {
     let deadline = Instant::now() + within;
     loop {

@@ -19,11 +19,11 @@ use crate::queue::profile::Profile;
 use crate::text::counted;
 use crate::worker::{self, Handler, HandlerError, Practice, Setup, Stop};
 
-/// A worker that is about to crash waits this long for jobs to crash with.
+/// Before it crashes, a worker waits up to this long for jobs, so that it crashes while holding leases.
 const LAST_JOBS_WITHIN: Duration = Duration::from_secs(3);
-/// A new publisher has to connect first, which takes long on a busy machine.
+/// How long to wait for a new publisher to publish. It has to connect first, which is slow on a busy machine.
 const PUBLISHES_WITHIN: Duration = Duration::from_secs(15);
-/// Messages that are added at a time for a publisher to crash with.
+/// Messages to add per round while waiting for the crashing publisher to claim some.
 const MESSAGES: usize = 6;
 /// Pause before a worker that stopped or crashed is replaced.
 const RESTART_AFTER: Duration = Duration::from_secs(4);
@@ -37,7 +37,7 @@ pub(super) struct WorkerConfig {
     pub profiles: [Profile; 2],
     pub settings: config::WorkerSettings,
     pub options: DemoOptions,
-    /// Workers run here, whichever runtime starts them.
+    /// The runtime that workers are spawned on, regardless of the caller's runtime.
     pub runtime: Handle,
 }
 
@@ -52,7 +52,7 @@ impl WorkerConfig {
         }
     }
 
-    /// Reports only a lost LISTEN session, as a note: other events are for the dashboard's own worker.
+    /// A sink that only reports a lost LISTEN session, as a note. Other events would seem to be the embedded worker's.
     fn worker_sink(&self, name: &str) -> Arc<dyn Sink> {
         let (name, config) = (name.to_owned(), self.clone());
         Arc::new(move |event: Event| {
@@ -81,10 +81,10 @@ impl Crash {
     }
 }
 
-/// The worker that can be stopped alone.
+/// Name of the only worker that can be stopped individually.
 pub(super) const FIRST: &str = "steady-1";
 
-/// The running workers. Dropping it is a crash of all of them: nothing is finished, nothing is given back.
+/// The running workers. Dropping this crashes them all: no job is finished or given back.
 pub(super) struct Workers {
     config: WorkerConfig,
     stop: Stop,
@@ -146,8 +146,8 @@ fn start_first(config: &WorkerConfig, pause: Duration) -> (Stop, JoinSet<Option<
     (stop, task)
 }
 
-/// Runs a worker after a pause, and again if it fails to start. Returns how many jobs it gave back when it was stopped, or
-/// `None` if that was during the pause.
+/// Runs a worker after `pause`, and retries if it fails to start. Returns how many jobs it gave back when stopped, or
+/// `None` if it was stopped during a pause.
 async fn keep_running(
     config: WorkerConfig,
     name: &'static str,
@@ -182,7 +182,7 @@ async fn keep_crashing(
         let mut setup = config.setup(&name);
         setup.settings.lease = config.options.doomed_lease;
         let wanted = setup.settings.concurrency;
-        // a task of its own can be aborted, which has the effect of kill -9
+        // Run the worker in its own task: aborting the task simulates kill -9.
         let mut task = JoinSet::new();
         task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped.clone()));
         let life = config.options.doomed_life.mul_f64(0.9 + 0.2 * fastrand::f64());
@@ -219,8 +219,8 @@ async fn keep_crashing(
     }
 }
 
-/// Runs a worker on the outbox that crashes after it published messages, before it marks one as SENT.
-/// Messages are added until it has some: other workers may take the first ones.
+/// Runs an outbox worker that crashes after publishing messages, but before marking any as SENT. Keeps adding messages
+/// until this worker gets some, because other workers may claim them first.
 pub(super) async fn crash_publisher(
     config: &WorkerConfig,
     number: u64,
@@ -252,18 +252,18 @@ pub(super) async fn crash_publisher(
     if jobs == 0 { Err(DemoError::NoWorker) } else { Ok(Crash { name, jobs }) }
 }
 
-/// Simulates work. Once the crash is near, it takes jobs and never returns from them.
+/// Simulates work. Once `is_crashing` is set, `handle` does the work but never returns.
 #[derive(Debug, Default)]
 struct CrashHandler {
     is_crashing: AtomicBool,
-    /// Every running job shares it.
+    /// Each running job holds a clone, so the reference count shows how many jobs are running.
     running: Arc<()>,
     /// Jobs whose work is done, but not recorded in the queue.
     finished: AtomicUsize,
 }
 
 impl CrashHandler {
-    /// Lets the worker take jobs until `wanted` are running. Returns their number.
+    /// Keeps jobs from finishing, and waits briefly for `wanted` jobs to be running. Returns how many are running.
     async fn collect_jobs(&self, wanted: usize) -> usize {
         self.is_crashing.store(true, Ordering::Relaxed);
         let running = || Arc::strong_count(&self.running) - 1;

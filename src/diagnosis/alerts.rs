@@ -1,4 +1,4 @@
-//! Alerts: findings that have lasted long enough to call somebody. They end with hysteresis, so that they don't flicker.
+//! Alerts: findings that have lasted long enough to notify somebody. They end with hysteresis, so they don't flap.
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
@@ -8,12 +8,12 @@ use super::finding::{Finding, STALE, Verdict};
 use super::findings::{FINDINGS, find};
 use crate::model::Trouble;
 
-/// Where an alert stands. Times are those of samples, by the server's clock.
+/// Phase of an alert. Times are sample timestamps, from the server's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     #[default]
     Ok,
-    /// Its condition is true, but not for long enough.
+    /// The condition is true, but hasn't lasted long enough to fire.
     Pending {
         since: DateTime<Utc>,
     },
@@ -40,15 +40,15 @@ impl Phase {
 #[serde(default)]
 pub struct State {
     pub phase: Phase,
-    /// Seconds for which the condition of a pending alert was seen to be true, or that of a firing one to be over.
+    /// How long the condition has been observed as true (while pending) or as cleared (while firing), in seconds.
     pub seen_s: f64,
-    /// Whether the sample before counted, so that the time since then does.
+    /// Whether the previous sample counted towards `seen_s`. Only then is the time since that sample added.
     counted: bool,
 }
 
 impl State {
-    /// Updates the state with the verdict of a sample, `dt` seconds after the one before; zero after a gap. Returns whether
-    /// the alert fired (`true`) or ended (`false`) now.
+    /// Applies a sample's verdict. `dt` is the seconds since the previous sample, or zero after a gap. Returns
+    /// `Some(true)` if the alert just fired, `Some(false)` if it just ended.
     fn step(
         &mut self,
         verdict: &Verdict,
@@ -88,7 +88,7 @@ impl State {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct QueueAlerts {
-    /// In the order of [`FINDINGS`]. Missing ones at the end are ok.
+    /// Indexed like [`FINDINGS`]. An alert without an entry is ok.
     states: Vec<State>,
     last: Option<DateTime<Utc>>,
 }
@@ -123,7 +123,7 @@ impl QueueAlerts {
         changes
     }
 
-    /// Fires the alert for missing samples, once. It's the only one that doesn't need a new sample.
+    /// Fires the `numbers-stale` alert, once, when samples stop arriving. All other alerts need a new sample.
     pub fn miss(&mut self, facts: Facts<'_>) -> Option<Change> {
         let (place, alert) = find(STALE)?;
         self.states.resize(FINDINGS.len(), State::default());
@@ -163,7 +163,7 @@ mod tests {
         Verdict::Unknown("timed out".into())
     }
 
-    /// The seconds at which it fires or ends, of verdicts with the seconds since the one before.
+    /// Takes (verdict, seconds since the previous sample) pairs. Returns the times at which the alert fires or ends.
     fn run(samples: &[(Verdict, f64)], fires: f64, ends: f64) -> Vec<(f64, bool)> {
         let (mut state, mut t, mut turns) = (State::default(), 0.0, Vec::new());
         for (verdict, dt) in samples {

@@ -1,5 +1,5 @@
-//! One line in the convention of monitoring plugins: state, text, performance data. Source: Monitoring Plugins
-//! Development Guidelines, "Plugin Output" and "Performance data".
+//! Output of `pgwake check`: one line with state, text and performance data. Source: Monitoring Plugins Development
+//! Guidelines, "Plugin Output" and "Performance data".
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,7 @@ const RENAMED: [(&str, &str); 3] = [
     ("recovery_p95", "reconnect_recovery_seconds"),
 ];
 
-/// Parses `NAME=RANGE`. An error is one line, with the names of all figures if that's what is wrong.
+/// Parses `NAME=RANGE`. Errors are one line. For an unknown name, the error lists the valid names.
 pub fn parse_range(text: &str) -> Result<(String, Range), String> {
     let (name, range) = text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=RANGE"))?;
     let name = RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new);
@@ -40,7 +40,7 @@ pub fn parse_range(text: &str) -> Result<(String, Range), String> {
 #[derive(Default)]
 struct Problems {
     all: Vec<(Level, String)>,
-    /// Reasons that were already given. If a table can't be read, all its figures have the same.
+    /// Reasons already reported. If a table can't be read, all its figures are unknown for the same reason.
     reasons: BTreeSet<String>,
 }
 
@@ -52,8 +52,8 @@ impl Problems {
     }
 }
 
-/// The plugin's line, and the worst level of all queues. Findings come from the same table as the dashboard's. Those that
-/// compare a figure with a limit are replaced by the ranges of that figure.
+/// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
+/// but where a finding compares a figure with a limit, the figure's ranges decide instead.
 pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, String) {
     if samples.is_empty() {
         return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
@@ -113,7 +113,7 @@ fn check_figure(
     let facts = tracker.facts(sample);
     let (warning, critical) = (figure.limits)(facts.limits);
     let (own_warning, own_critical) = (of(&ranges.warning), of(&ranges.critical));
-    // With the default limits, a finding says more than the number.
+    // With the default limits, report the finding's text, which explains more than the bare number.
     let finding =
         FINDINGS.iter().filter(|f| f.figure == Some(figure.name) && own_warning.or(own_critical).is_none());
     let found = finding.map(|f| (f, f.judge(facts))).find(|(_, judged)| judged.verdict == Verdict::Bad);
@@ -150,7 +150,7 @@ fn check_figure(
 }
 
 pub fn line(level: Level, text: &str) -> String {
-    // what stands behind a bar is taken for performance data, and a second line for more of it
+    // monitoring systems parse text after a `|` as performance data, which can continue on later lines
     let text = without_secrets(text);
     let text: String = text.chars().map(|c| if c == '|' || c.is_control() { ' ' } else { c }).collect();
     format!("PGWAKE {} - {text}", level.word().to_uppercase())
@@ -163,14 +163,14 @@ fn describe_healthy(s: &Sample) -> String {
     format!("{}: {ready} ready{oldest}", s.queue)
 }
 
-/// With three decimal places.
+/// Formats a number with at most three decimal places.
 fn short(value: f64) -> String {
     let rounded = (value * 1e3).round() / 1e3;
     format!("{rounded}")
 }
 
-/// `'label'=value[unit];[warn];[critical];[min];[max]`; an unknown value is `U`. A quote within a label is doubled, and it holds no
-/// equals sign.
+/// Formats `'label'=value[unit];[warn];[critical];[min];[max]`. An unknown value is `U`. In the label, quotes are
+/// doubled and `=` becomes `_`.
 fn datum(
     name: &str,
     figure: &Figure,
@@ -219,7 +219,7 @@ mod tests {
                 && line.contains(", jobs: oldest ready job is late, "),
             "{line}"
         );
-        // a warning beside something unknown is a warning
+        // a warning outranks an unknown
         let mut s = calm("jobs");
         s.vitals.oldest_ready = Reading::exact(Some(75.0), at);
         s.vitals.queue_usage = Reading::unknown(Trouble::TimedOut);

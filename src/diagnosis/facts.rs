@@ -8,7 +8,7 @@ use crate::model::{
 };
 use crate::text::{age, count};
 
-/// Data of one queue at one moment. Only data, so that a recording leads to the same findings.
+/// Snapshot of one queue. It's plain data, so replaying a recording produces the same findings.
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {
     pub sample: &'a Sample,
@@ -24,7 +24,7 @@ pub struct Facts<'a> {
 }
 
 impl<'a> Facts<'a> {
-    /// At the moment when the sample arrives.
+    /// Facts for a sample that has just arrived.
     pub fn new(
         sample: &'a Sample,
         backlog: Option<&'a Backlog>,
@@ -34,7 +34,7 @@ impl<'a> Facts<'a> {
         Self { sample, backlog, limits, fallback_s, age_s: 0.0, heard: None }
     }
 
-    /// Without a new sample for this many seconds, the figures are stale. It grows when pgwake samples less often.
+    /// Seconds without a new sample before the figures count as stale. Grows with the sampling interval.
     pub fn longest_pause_s(&self) -> f64 {
         self.sample.cost.longest_pause_s(self.limits.stale_s)
     }
@@ -44,7 +44,7 @@ impl<'a> Facts<'a> {
         self.sample.evidence.behind.current().copied().filter(|behind| *behind > self.longest_pause_s())
     }
 
-    /// Why the sample says nothing about now.
+    /// Why the sample is out of date, or `None` if it's current.
     pub(super) fn staleness(&self) -> Option<String> {
         let is_old = self.age_s > self.longest_pause_s();
         let no_sample = is_old.then(|| format!("no sample for {}", age(self.age_s)));
@@ -55,8 +55,8 @@ impl<'a> Facts<'a> {
         self.sample.sessions.current().into_iter().flatten().filter(move |s| s.marks.contains(&mark))
     }
 
-    /// The session that probably keeps the notification queue from shrinking, as a part of a sentence. Only listeners do that,
-    /// and the server doesn't say who listens.
+    /// Sentence fragment naming the session that probably keeps the notification queue from shrinking. It's a guess:
+    /// only listeners hold the queue back, and the server doesn't show which sessions listen.
     pub(super) fn queue_holder(&self) -> String {
         let deaf = self.marked(SessionMark::NotReading).next().map(|s| (s, "doesn't read".to_owned()));
         let listener = || self.longest_of(SessionMark::ProbableListener).filter(|(_, open)| *open > 1.0);
@@ -78,10 +78,10 @@ impl<'a> Facts<'a> {
         self.marked(mark).filter_map(open).max_by(|a, b| a.1.total_cmp(&b.1))
     }
 
-    /// A session that may listen, though its last statement doesn't say so: its transaction has been open for long, and it's
-    /// idle, or notifications pile up. Backups and reports are busy, and they don't keep notifications.
+    /// A session that may be a listener although its last statement doesn't show it: it has a long transaction, and is
+    /// idle or notifications pile up. That excludes backups and reports, which are busy and hold back no notifications.
     pub(super) fn possible_listener(&self) -> Option<(&'a Session, f64)> {
-        // If jobs are locked, that's what its transaction is about.
+        // If the queue is blocked, the long transaction is more likely the blocker than a listener.
         let (session, open) =
             self.longest_of(SessionMark::LongTransaction).filter(|_| !self.is_blocked())?;
         let is_idle = session.marks.contains(&SessionMark::IdleInTransaction);
@@ -122,7 +122,7 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Workers that report, and whose session is there.
+    /// Live workers: their heartbeat is recent, and their session isn't known to have ended.
     pub(super) fn workers(&self) -> Option<Vec<&'a WorkerRow>> {
         let at = self.sample.taken_at;
         Some(self.sample.workers.current()?.iter().filter(|w| w.is_alive(at)).collect())
@@ -133,7 +133,7 @@ impl<'a> Facts<'a> {
         matches!(self.sample.workers.trouble(), Some(Trouble::NotApplicable(_)))
     }
 
-    /// Leases that run, without those of workers that are known to be gone.
+    /// Number of unexpired leases, excluding leases of workers known to be dead.
     pub(super) fn at_work(&self) -> Option<u64> {
         let c = &self.sample.counts;
         let live = c.running.current()?.saturating_sub(*c.expired.current()?);
@@ -151,8 +151,8 @@ impl<'a> Facts<'a> {
             || self.sample.notify_lock.current().is_some_and(NotifyLock::is_stuck)
     }
 
-    /// Whether no job runs, and none was finished lately. With too many jobs to count, it's unknown how many were finished. Then
-    /// it's enough if nothing ran for a while.
+    /// Whether no job is running and none finished recently. If there are too many jobs to count, the completion rate
+    /// is unknown, and it's enough that nothing has run for a while.
     pub(super) fn is_idle(&self) -> bool {
         let waits = &self.sample.evidence.idle_waits;
         let is_done = self.sample.flow.done.current().map(|done| *done <= 0.0);
@@ -160,7 +160,7 @@ impl<'a> Facts<'a> {
         self.at_work() == Some(0) && is_quiet == Some(true)
     }
 
-    /// Workers that have reported, but are gone.
+    /// Workers that once sent heartbeats but are now dead.
     pub(super) fn gone_workers(&self) -> impl Iterator<Item = &'a WorkerRow> {
         let at = self.sample.taken_at;
         self.sample.workers.current().into_iter().flatten().filter(move |w| !w.is_alive(at))

@@ -1,24 +1,24 @@
-//! The table of figures: every number that has a limit, or that a monitoring system may want one for.
+//! The table of figures: every number that has a limit, or that a monitoring system may want to set a limit on.
 
 use super::Range;
 use crate::config::Thresholds;
 use crate::model::{Reading, Sample, text_enum};
 
 pub struct Figure {
-    /// In options and performance data.
+    /// Name used in command-line options and performance data.
     pub name: &'static str,
     /// A few words, for the screen.
     pub title: &'static str,
     pub unit: Unit,
     /// The inner `None` means that there's nothing to measure, which is fine.
     pub read: fn(&Sample) -> Reading<Option<f64>>,
-    /// Warning and critical, by default.
+    /// Default warning and critical ranges.
     pub limits: fn(&Thresholds) -> (Option<Range>, Option<Range>),
 }
 
 text_enum! {
     symbol:
-    /// With its symbol in performance data.
+    /// Unit of a figure, and its symbol in performance data.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum Unit {
         Count = "",
@@ -33,7 +33,7 @@ impl Figure {
         FIGURES.iter().find(|f| f.name == name)
     }
 
-    /// Whether it's the same for all queues. Then a problem is reported once.
+    /// Whether the figure is the same for all queues, so that a problem with it is reported only once.
     pub(super) fn is_server_wide(&self) -> bool {
         matches!(self.name, "queue_usage" | "notify_waiters" | "connections" | "longest_transaction")
     }
@@ -49,7 +49,7 @@ fn no_limits(_: &Thresholds) -> Limits {
     (None, None)
 }
 
-/// Ten times the limit is critical: the queue isn't late, it stands still.
+/// Warns above `limit`. Ten times the limit is critical, because by then the queue has stalled.
 fn tenfold(limit: f64) -> Limits {
     (Some(Range::up_to(limit)), Some(Range::up_to(limit * 10.0)))
 }

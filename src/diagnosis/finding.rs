@@ -32,12 +32,12 @@ impl Level {
 /// from it.
 #[derive(Debug)]
 pub struct Finding {
-    /// Its name in logs and JSON, and of its runbook.
+    /// Identifier in logs and JSON. Also the name of the runbook.
     pub name: &'static str,
-    /// A few words, as the headline says them.
+    /// Short title, shown in the headline.
     pub title: &'static str,
     pub level: Level,
-    /// The figure it compares with a limit. `check` has ranges for those.
+    /// The figure that this finding compares with a limit, if any. `check` applies that figure's ranges instead.
     pub figure: Option<&'static str>,
     pub(super) judge: fn(Facts<'_>) -> Judged,
     pub(super) lasts: Lasts,
@@ -45,7 +45,7 @@ pub struct Finding {
     pub runbook: &'static str,
 }
 
-/// Declares the finding of a file. Its function `judge` is in the same file, its runbook beside it.
+/// Declares a module's finding. Expects a `judge` function in the module and the runbook `<name>.md` next to it.
 macro_rules! finding {
     ($name:literal, $title:literal, $level:ident, $lasts:expr $(, figure: $figure:literal)?) => {
         pub(super) const FINDING: $crate::diagnosis::finding::Finding =
@@ -63,25 +63,25 @@ macro_rules! finding {
 }
 pub(super) use finding;
 
-/// How long a condition must last until the alert fires, and how long it must be over until the alert ends.
+/// How long a condition must hold before its alert fires, and how long it must be clear before the alert ends.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Lasts {
-    /// It's a fact, such as a lock. A short one is normal.
+    /// A yes-or-no condition, such as a lock. It's normal if it's brief.
     Fact,
-    /// A fact that the sampler has already seen twice.
+    /// A yes-or-no condition that the sampler has already seen twice, so the alert fires sooner.
     ConfirmedFact,
-    /// A value that is bad at once.
+    /// A measured value. The alert fires as soon as it's beyond its limit.
     Value,
-    /// A value that may be bad for some seconds.
+    /// A measured value that must stay beyond its limit for this many seconds.
     ValueFor(fn(Facts<'_>) -> f64),
 }
 
-/// The finding that is also judged when samples stay away.
+/// The only finding that is still judged when the sample is stale.
 pub(super) const STALE: &str = "numbers-stale";
 
-/// Time for which a fact must be gone until its alert ends, in seconds.
+/// Seconds that a yes-or-no condition must stay clear before its alert ends.
 const FACT_IS_OVER: f64 = 3.0;
-/// Time for which a confirmed fact was true before its first verdict, in seconds.
+/// Seconds that a `ConfirmedFact` has already held by the time of its first verdict.
 const CONFIRMED_FOR: f64 = 2.0;
 
 impl PartialEq for Finding {
@@ -98,7 +98,7 @@ impl Finding {
         }
     }
 
-    /// Seconds for which its condition must last until the alert fires.
+    /// Seconds that the condition must hold before the alert fires.
     pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
             Lasts::Fact => facts.limits.broken_for_s,
@@ -118,19 +118,19 @@ impl Finding {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Its condition isn't true, by a margin.
+    /// The condition is false by a clear margin.
     Good,
-    /// Its condition isn't quite true. A firing alert goes on.
+    /// The value is only just within its limit. A firing alert keeps firing.
     Near,
     Bad,
-    /// It can't be judged now, with the reason.
+    /// The finding can't be judged right now, for the given reason.
     Unknown(String),
-    /// It makes no sense for this queue, with the reason.
+    /// The finding doesn't apply to this queue, for the given reason.
     NotApplicable(String),
 }
 
 impl Verdict {
-    /// Why it could not be judged.
+    /// Why the finding couldn't be judged.
     pub fn gap(&self) -> Option<&str> {
         match self {
             Self::Unknown(why) | Self::NotApplicable(why) => Some(why),
@@ -178,7 +178,7 @@ impl Judged {
         Self::new(Verdict::NotApplicable(why.into()), "—")
     }
 
-    /// For a reading without a current value. An old value says nothing about now.
+    /// Verdict for a reading without a current value. An old value is never judged.
     pub(super) fn unread<T>(reading: &Reading<T>) -> Self {
         match reading.trouble() {
             Some(Trouble::NotApplicable(why)) => Self::not_applicable(why),
@@ -210,7 +210,7 @@ impl Judged {
         }
     }
 
-    /// Bad below the limit, for shares of successes. The margin is a tenth of what may fail.
+    /// Bad below the limit, for success rates. The `Near` margin is a tenth of the allowed failure rate.
     pub(super) fn below(reading: &Reading<Option<f64>>, limit: f64, text: fn(f64) -> String) -> Self {
         match reading.current() {
             None => Self::unread(reading),
@@ -221,7 +221,7 @@ impl Judged {
         }
     }
 
-    /// Unknown if sessions are hidden from this role, because one of them may be what was looked for.
+    /// Changes the verdict to unknown if sessions are hidden from this role, because the culprit may be among them.
     #[must_use]
     pub(super) fn unless_hidden(self, facts: Facts<'_>) -> Self {
         match facts.sample.evidence.hidden.current() {

@@ -9,11 +9,11 @@ use super::series::{Curve, Series};
 use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
 use crate::text::{age, clean, counted, rate};
 
-/// The forecast when the queue will be empty uses averages over this time.
+/// Averaging window for the forecast of when the queue will be empty.
 const FORECAST_SPAN: Duration = Duration::from_secs(30);
-/// Failed attempts within [`FORECAST_SPAN`] from which on the headline says that every job fails, if none succeeds.
+/// The headline says "every job fails" after this many failed attempts and no success within [`FORECAST_SPAN`].
 const MIN_FAILURES: f64 = 5.0;
-/// Differences between the rates below this share are noise.
+/// Arrival and completion rates that differ by less than this share count as equal.
 const NOISE: f64 = 0.05;
 /// Jobs that have been ready for longer than this many seconds count as waiting.
 const WAITS: f64 = 3.0;
@@ -48,7 +48,7 @@ fn answer(
     Diagnosis { name, level, headline: headline.into(), detail: detail.into() }
 }
 
-/// Names what is wrong, most serious first. If nothing is, says how the work flows.
+/// Reports the most serious problem or, if there is none, how well work is getting done.
 pub fn diagnose(e: &Evidence<'_>) -> Diagnosis {
     if let LinkState::Down { loss, since, retry_at } = e.link {
         return disconnected(e, loss, *since, *retry_at);
@@ -96,8 +96,8 @@ fn disconnected(
     answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
 }
 
-/// Critical ones come first. Within a level, problems that exist now come before alerts that still fire although their value may
-/// be good again. Alerts that can't be judged now come last of all.
+/// Lists findings that are bad or still firing, critical first. Within a level, current problems come before alerts
+/// that still fire although their value may have recovered. Alerts that can't be judged now come last.
 pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
     let judged = alerts.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
     let mut found: Vec<_> = judged
@@ -150,7 +150,7 @@ fn flow(facts: Facts<'_>, e: &Evidence<'_>) -> Diagnosis {
     let fails = |failed: &f64| {
         failed * FORECAST_SPAN.as_secs_f64() >= MIN_FAILURES && mean(Curve::Done) == Some(0.0)
     };
-    // Jobs of workers that don't report may succeed.
+    // Workers that send no heartbeats may be finishing jobs successfully.
     let all_report = s.holders.current().is_some_and(|all| all.iter().all(|h| h.heartbeat.is_some()));
     if let Some(failed) = mean(Curve::Failed).filter(fails).filter(|_| all_report)
         && e.series.length(e.mono) >= FORECAST_SPAN
@@ -202,8 +202,8 @@ fn flow(facts: Facts<'_>, e: &Evidence<'_>) -> Diagnosis {
     answer("healthy", Level::Ok, "healthy", format!("{rates} · {}{end}", facts.waiting()))
 }
 
-/// A forecast in steps so wide that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. `≥` if the number of jobs
-/// is a minimum.
+/// Rounds a forecast coarsely so that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. Uses `≥` if the
+/// job count is only a lower bound.
 fn roughly(seconds: f64, exact: bool) -> String {
     let mark = if exact { "~" } else { "≥" };
     let steps = |by: f64| (seconds / by).ceil() * by;

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-/// `[@]start:end`: an alert when a value is outside, both ends included; with `@`, when it is inside. Without a start it is
-/// 0, `~` is minus infinity, without an end it is infinity.
+/// An inclusive range, written `[@]start:end`. It alerts on values outside it, or with `@` on values inside it. `start`
+/// defaults to 0 and `end` to infinity. `~` means minus infinity.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Range {
     pub start: f64,
@@ -12,7 +12,6 @@ pub struct Range {
 }
 
 impl Range {
-    /// From 0 to this.
     pub fn up_to(end: f64) -> Self {
         Self { start: 0.0, end, inside: false }
     }

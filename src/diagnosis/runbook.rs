@@ -1,4 +1,4 @@
-//! Runbooks: the Markdown beside each finding, with keys as they are bound.
+//! Runbooks: the Markdown file next to each finding, with the current key bindings filled in.
 
 use std::fmt::Write;
 
@@ -12,12 +12,12 @@ fn action(name: &str) -> Option<Action> {
 }
 
 impl Finding {
-    /// Actions whose keys its steps name.
+    /// Actions whose keys the runbook mentions.
     pub fn actions(&self) -> impl Iterator<Item = Action> + '_ {
         self.runbook.split("{key:").skip(1).filter_map(|rest| action(rest.split_once('}')?.0))
     }
 
-    /// Its runbook, with keys such as `` `K` (terminate) ``. An action without a key has its name in the palette.
+    /// Renders the runbook, with keys such as `` `K` (terminate) ``. An unbound action appears as its palette command.
     pub fn markdown(&self, keys: &Keymap) -> String {
         let mut parts = self.runbook.split("{key:");
         let mut out = parts.next().unwrap_or_default().to_owned();

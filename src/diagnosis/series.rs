@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use crate::model::Sample;
 
-/// An hour at one a second: 500 kB.
+/// Number of points to keep: an hour at one sample per second, about 500 kB.
 const KEEP: usize = 3600;
 
 /// Rates are averages over this time.
 const RATE_SPAN: Duration = Duration::from_secs(10);
 
-/// Without a wake-up for this long, a queue is silent if jobs arrived.
+/// A queue counts as silent if jobs arrived within this window but no wake-up did.
 const HEARD_SPAN: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,23 +25,23 @@ pub enum Curve {
     Ready,
 }
 
-/// The figures of one sample; `None` where the newest attempt gave nothing.
+/// The figures of one sample. A figure without a current reading is `None`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Point {
     /// Arrival, by the monotonic clock.
     at: Duration,
-    /// Longest time this point stands for when nothing follows it.
+    /// How long this point stays valid if no newer point follows.
     lasts: Duration,
     values: [Option<f64>; 6],
 }
 
-/// The wake-ups of a queue that pgwake heard lately.
+/// Summary of the wake-ups that pgwake recently received for a queue.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Heard {
     pub per_second: f64,
     /// Whether jobs arrived without a wake-up.
     pub is_silent: bool,
-    /// The oldest ready job in that time. A worker may just have found it by its timer.
+    /// Peak age of the oldest ready job in the recent samples. A fallback scan may have just claimed that job.
     pub longest_wait_s: f64,
 }
 
@@ -49,10 +49,10 @@ pub struct Heard {
 pub struct Series(VecDeque<Point>);
 
 impl Series {
-    /// Adds the figures of a sample that arrived at `at`, and the wake-ups a second since the one before.
-    /// Only current readings count.
+    /// Adds the current readings of a sample that arrived at `at`. `wakeups` is the number of wake-ups per second since
+    /// the previous sample.
     pub fn push(&mut self, sample: &Sample, wakeups: Option<f64>, at: Duration) {
-        // A reading of "nothing is ready" is an age of nothing, not an unknown age.
+        // If no job is ready, the age is zero, not unknown.
         let oldest = sample.vitals.oldest_ready.current().map(|o| o.unwrap_or(0.0));
         let point = Point {
             at,
@@ -76,9 +76,9 @@ impl Series {
         self.0.retain(|p| p.at <= at);
     }
 
-    /// `columns` values of `curve` that end at `now`, each `width` long. A column without a point has the value of the point
-    /// before it, but only as long as that one lasts: anything longer is a gap. Columns are aligned to multiples of `width`,
-    /// so the picture moves by whole columns.
+    /// Splits `curve` into `columns` buckets of length `width`, ending at `now`. An empty bucket repeats the previous
+    /// point while that point is valid (`Point::lasts`), and is a gap after that. Buckets are aligned to multiples of
+    /// `width`, so the chart scrolls by whole columns.
     pub fn columns(
         &self,
         curve: Curve,
@@ -105,7 +105,7 @@ impl Series {
         (0..columns).rev().map(column).collect()
     }
 
-    /// How long ago the history begins.
+    /// Age of the oldest point.
     pub fn length(&self, now: Duration) -> Duration {
         self.0.front().map_or(Duration::ZERO, |first| now.saturating_sub(first.at))
     }
@@ -115,7 +115,7 @@ impl Series {
         self.mean(curve, RATE_SPAN, now)
     }
 
-    /// `None` if pgwake didn't listen during the last two samples, or if they are old.
+    /// Recent wake-ups. `None` if pgwake wasn't listening during the last two samples, or if those samples are stale.
     pub fn heard(&self, now: Duration) -> Option<Heard> {
         self.0.back().filter(|newest| newest.at + newest.lasts >= now)?;
         let is_recent = |(i, p): &(usize, &Point)| *i < 2 || p.at + HEARD_SPAN >= now;
@@ -133,7 +133,7 @@ impl Series {
         })
     }
 
-    /// The mean of `curve` over the last `span`; `None` when nothing is known of it.
+    /// The mean of `curve` over the last `span`, or `None` if there are no values.
     pub fn mean(&self, curve: Curve, span: Duration, now: Duration) -> Option<f64> {
         let from = now.saturating_sub(span);
         let points = self.0.iter().rev().take_while(|p| p.at >= from);

@@ -26,8 +26,8 @@ impl Tracker {
         Self { limits, fallback_s, queues: HashMap::new(), backlogs: HashMap::new() }
     }
 
-    /// Updates the alerts of a queue with its next sample. `heard` is the wake-ups per second since the last one, if pgwake
-    /// listens.
+    /// Updates a queue's alerts with its next sample. `heard` is the wake-ups per second since the previous sample, or
+    /// `None` if pgwake isn't listening.
     pub fn observe(&mut self, sample: &Sample, heard: Option<f64>) -> Vec<Change> {
         let queue = self.queues.entry(sample.queue.clone()).or_default();
         queue.1.push(sample, heard, since_1970(sample));
@@ -49,7 +49,7 @@ impl Tracker {
         Facts { heard, ..Facts::new(sample, backlog, &self.limits, self.fallback_s) }
     }
 
-    /// Jobs per second, as the headline has them.
+    /// Jobs per second, as shown in the headline.
     pub fn rate(&self, sample: &Sample, curve: Curve) -> Option<f64> {
         self.queues.get(&sample.queue)?.1.rate(curve, since_1970(sample))
     }

@@ -1,4 +1,4 @@
-//! Why a job doesn't run: the first reason of a fixed chain that holds.
+//! Explains why a job isn't running. Reasons are checked in a fixed order, and the first that applies is reported.
 
 use chrono::{DateTime, Utc};
 
@@ -39,8 +39,8 @@ impl Why {
         Self { action: Some(action), ..self }
     }
 
-    /// A command that helps. `options` make it act on the same queue. People paste it into a shell, and ids are somebody
-    /// else's text, so an id with other characters than letters, digits and hyphens gets none.
+    /// Suggests a shell command. `options` point it at the same queue. People paste the command and job ids are
+    /// untrusted, so there is no job command for an id that contains anything but letters, digits and hyphens.
     pub fn command(&self, id: &str, options: &str) -> Option<String> {
         let Some(action) = self.action else {
             return find(self.cause).map(|(_, finding)| format!("pgwake runbook {}", finding.name));
@@ -133,7 +133,7 @@ pub fn explain_unread(trouble: &str, facts: Facts<'_>) -> Why {
     find_blocker(facts).0.unwrap_or_else(|| because("unknown", format!("it can't be read: {trouble}")))
 }
 
-/// The first finding that keeps all jobs from being claimed, and what could not be checked before it.
+/// Returns the first finding that blocks all claims, and the findings ahead of it that couldn't be checked.
 fn find_blocker(facts: Facts<'_>) -> (Option<Why>, Vec<String>) {
     let mut unknown = Vec::new();
     for (_, finding) in BLOCKERS.iter().filter_map(|name| find(name)) {
@@ -175,12 +175,12 @@ fn describe_place(job: &JobFacts, facts: Facts<'_>) -> String {
     format!("it waits for its turn: {more}{} ready before it{time}", counted(place.ahead, "job"))
 }
 
-/// Whether jobs still fail for a cause: the last one did a moment ago, or no longer ago than usual between two of them, up to a
-/// minute.
+/// Whether jobs are still failing with this cause: the last failure is no older than twice the average gap between
+/// failures, clamped to 20–60 s.
 pub fn is_growing(cause: &Cause, now: DateTime<Utc>) -> bool {
     let (Some(first), Some(last)) = (cause.first, cause.last) else { return false };
     let usual = (last - first).as_seconds_f64() / cause.jobs.max(1) as f64;
-    // Causes are read every 15 s.
+    // At least 20 s, because by default causes are read only every 15 s.
     (now - last).as_seconds_f64() <= (usual * 2.0).clamp(20.0, 60.0)
 }
 

@@ -48,7 +48,7 @@ select current_user::text,
 from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where n.nspname = $1 and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
 
-/// Lists the grants that are missing to watch this queue, or else those to change its jobs.
+/// Lists the grants the role lacks to watch this queue. If it can watch, lists the grants it lacks to change jobs.
 pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check, Error> {
     let changed = p.changed_columns();
     let rows = session

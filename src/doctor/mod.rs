@@ -1,6 +1,6 @@
 //! The checks of `pgwake doctor`: one connection, its server and its queues. They only read.
 //!
-//! Each check has a time limit and fails alone. A check that can't run is "unknown", never a pass.
+//! Each check has a time limit and fails independently. A check that can't run is "unknown", never a pass.
 
 mod channel;
 mod grants;
@@ -125,7 +125,7 @@ impl Checks<'_> {
             if self.lost.is_some() {
                 break;
             }
-            // skip an unrelated table that only has the name of a profile, unless the user named the profile
+            // skip an unrelated table whose name happens to match a profile, unless the user asked for that profile
             let is_ours = was_named || profile.schema == "pgwake";
             let error = match Queue::open(self.session, profile.clone()).await {
                 Ok(queue) => {

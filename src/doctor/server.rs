@@ -12,7 +12,7 @@ const TRIPS: usize = 5;
 const SLOW_TRIP: Duration = Duration::from_millis(50);
 /// Sessions that one dashboard, or one worker, needs at most.
 const SESSIONS_NEEDED: i64 = 5;
-/// Share of the allowed connections from which on a warning is due.
+/// Warn when this share of the allowed connections is in use.
 const NEARLY_FULL: f64 = 0.9;
 
 pub(super) async fn server(session: &Session) -> Result<Vec<Check>, Error> {
@@ -33,7 +33,7 @@ pub(super) async fn server(session: &Session) -> Result<Vec<Check>, Error> {
     Ok(vec![version, kind])
 }
 
-/// Lists the connection settings in force, where each came from, and warnings about them. Never a password.
+/// Lists the effective connection settings, their sources, and any warnings. Passwords are never shown.
 pub fn describe_connection(conninfo: &Conninfo) -> Vec<Check> {
     const CHECK: &str = "connection settings";
     let settings = conninfo.settings();
@@ -91,8 +91,8 @@ pub(super) async fn round_trip(session: &Session) -> Result<Check, Error> {
     })
 }
 
-/// Connections reserved for superusers (since 16 also for pg_use_reserved_connections), this role's limit or -1, its
-/// sessions, its name.
+/// Selects the connections reserved for superusers (since PostgreSQL 16 also for pg_use_reserved_connections), and the
+/// current role's connection limit (-1 for none), session count and name.
 const LIMITS: &str = "\
 select current_setting('superuser_reserved_connections')::bigint
          + coalesce(nullif(current_setting('reserved_connections', true), '')::bigint, 0),

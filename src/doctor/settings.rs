@@ -5,8 +5,8 @@ use crate::model::{Check, Standing};
 use crate::postgres::{Error, Fields, Session};
 use crate::text::{age, clean, quote_literal};
 
-/// `reset_val` is what a session of this role starts with. This session has changed some of them. Strings never harm a
-/// queue, and they may contain bytes that aren't UTF-8.
+/// Reads `reset_val`, the value a new session of this role starts with, because this session has changed some settings.
+/// String settings are skipped: they never harm a queue, and may contain bytes that aren't UTF-8.
 const SETTINGS: &str = "\
 select name::text, coalesce(reset_val, ''), source::text,
        format('role %I in database %I', current_user, current_database())
@@ -16,7 +16,7 @@ pub(super) async fn settings(session: &Session) -> Result<Vec<Check>, Error> {
     let rows = session.query(SETTINGS, &[]).await?;
     let mut out = Vec::new();
     for row in &rows {
-        // a setting for both overrides those of the role or the database alone
+        // ALTER ROLE … IN DATABASE overrides settings made for only the role or only the database
         let scope = clean(row.field(3)?);
         out.extend(judge_setting(row.field(0)?, row.field(1)?, row.field(2)?, &scope));
     }
@@ -24,13 +24,13 @@ pub(super) async fn settings(session: &Session) -> Result<Vec<Check>, Error> {
     Ok(or_pass(out, "settings", "none that harms a queue"))
 }
 
-/// Warns about a setting that harms a queue. `source` is the column of `pg_settings`, `scope` the role and the database to
-/// change it for.
+/// Warns about a setting that harms a queue. `source` is `pg_settings.source`. `scope` names the role and database for
+/// the suggested ALTER statement.
 fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<Check> {
     let off = value == "off";
     let in_scope = |value: &str| vec![format!("alter {scope} set {name} = {value};")];
     let on_server = || match source {
-        // overrides every file
+        // the server's command line overrides all configuration files, so ALTER SYSTEM wouldn't help
         "command line" => Vec::new(),
         "database" | "user" | "database user" => in_scope("on"),
         _ => vec![format!("alter system set {name} = on;"), "select pg_reload_conf();".to_owned()],
@@ -134,7 +134,7 @@ pub(super) async fn prepared_transactions(session: &Session) -> Result<Vec<Check
             if database == here { String::new() } else { format!(" in database {}", clean(&database)) };
         let advice = format!("ask its owner{place} to commit it, or roll it back");
         let finding = Check::warn(CHECK, text).advice(advice);
-        // a name that had to be cleaned can't be pasted
+        // suggest no SQL if `clean` changed the gid, because it couldn't be pasted
         out.push(if shown == gid {
             finding.sql(format!("rollback prepared {};", quote_literal(&gid)))
         } else {

@@ -12,7 +12,7 @@ use crate::text::{clean, count, counted, percent, quote_ident, quote_literal};
 
 /// Without an index, a queue with this many rows nearly stops.
 const LARGE: u64 = 100_000;
-/// Autovacuum should have removed these dead rows. By default it starts at 50 and a fifth of the table.
+/// Dead rows are reported only above this count. By default, autovacuum starts at 50 rows plus 20% of the table.
 const DEAD: u64 = 10_000;
 
 pub(super) async fn row_security(session: &Session, queue: &Queue) -> Result<Check, Error> {
@@ -42,7 +42,7 @@ pub(super) async fn claim_index(session: &Session, queue: &Queue) -> Result<Chec
     Ok(finding.sql_all(missing))
 }
 
-/// A statement that changes the table. None for the table of a library, whose own migrations must do that.
+/// Suggests a DDL statement, except for another library's table, which only that library's migrations should change.
 fn ddl(queue: &Queue, statement: String) -> Vec<String> {
     if queue.profile().library.is_some() { Vec::new() } else { vec![statement] }
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::model::{BUILD, Check, Standing};
 use crate::text::hang;
 
-/// Column of the text.
+/// Column at which a finding's text starts.
 const INDENT: usize = 8;
 
 fn count_standing(findings: &[Check], standing: Standing) -> usize {

@@ -1,7 +1,7 @@
 //! A small HTTP/1 server that no client can block.
 //!
-//! Request size, time and connections are limited. Each connection answers one request, which takes milliseconds, so
-//! if there are too many connections, the oldest one is closed.
+//! Request size, request time and the number of connections are limited. At the connection limit, the oldest connection
+//! is closed. That is safe because each connection serves one request, which takes milliseconds.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -22,13 +22,13 @@ use tokio::time::{sleep, timeout};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Longest head of a request in bytes, at least 8192. A longer one is refused with 431.
+    /// Maximum size of a request head in bytes, at least 8192. Larger requests get status 431.
     pub head: usize,
-    /// Header lines of a request; more is refused with 431.
+    /// Maximum number of request headers. Requests with more get status 431.
     pub headers: usize,
-    /// Time until the head of a request has arrived.
+    /// Timeout for receiving the request head.
     pub head_within: Duration,
-    /// Time for the whole connection. Clients that read more slowly are cut off.
+    /// Timeout for the whole connection. Clients that read too slowly are cut off.
     pub connection: Duration,
     pub connections: usize,
 }
@@ -61,8 +61,8 @@ impl Page {
     }
 }
 
-/// Returns the page of a path, if there is one. The second argument is the requested host name or address without the
-/// port. It's `None` if an HTTP/1.0 client gave none, and empty if it isn't clear.
+/// Returns the page for a path, if any. The second argument is the requested host without the port. The host is `None`
+/// if an HTTP/1.0 client sent none, and empty if it's otherwise missing, ambiguous or invalid.
 pub type Pages = Arc<dyn Fn(&str, Option<&str>) -> Option<Page> + Send + Sync>;
 
 /// Serves pages to GET and HEAD requests until `stop` turns true.
@@ -108,7 +108,7 @@ async fn connection(stream: TcpStream, pages: Pages, limits: Limits) {
 fn host(request: &Request<Incoming>) -> Option<&str> {
     let mut headers = request.headers().get_all(HOST).iter();
     let asked = match (request.uri().authority(), headers.next(), headers.next()) {
-        // Requests through a proxy name the host twice.
+        // Proxy-style requests name the host in both the URI and the Host header.
         (Some(target), Some(one), None) if one == target.as_str() => target.as_str(),
         (None, None, _) if request.version() == Version::HTTP_10 => return None,
         (None, Some(one), None) => one.to_str().unwrap_or_default(),

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
 use crate::model::{Backlog, Lease, Reading, Sample, ScanReason, Server, WorkerRow};
 
-/// One object with the server and its queues. Figures that are read less often are null until they're known. `tracker` has observed all samples so far: an alert can't fire before its condition has lasted long enough.
+/// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
+/// have observed all samples so far, because an alert fires only after its condition has lasted long enough.
 pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
     json!({
         "server": {

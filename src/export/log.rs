@@ -8,9 +8,9 @@ use crate::model::{
 };
 use crate::text::{age, count, counted};
 
-/// A problem that lasts is logged again after this time.
+/// A persistent problem is logged again after this time.
 const REPEAT: Duration = Duration::from_secs(60);
-/// A busy queue is scanned several times a second, so the jobs of this time share a line.
+/// Claims within this period are summed up in one line, because a busy queue is scanned several times a second.
 const SUM_UP: Duration = Duration::from_secs(10);
 
 /// Logs what an operator needs, without repeating itself.
@@ -55,7 +55,7 @@ impl Log {
             _ => false,
         };
         if is_problem {
-            // The time until the next attempt is always different.
+            // Compare without the retry delay, which differs every time.
             let problem = line.split("; next attempt").next().unwrap_or_default();
             self.problems.retain(|_, at| now < *at + REPEAT);
             if self.problems.contains_key(problem) {
@@ -66,7 +66,7 @@ impl Log {
         Some(line)
     }
 
-    /// Adds claimed jobs. They're logged at the end of a scan, or after a while if the scan goes on.
+    /// Counts claimed jobs. Returns a log line at the end of a scan or during a long scan, at most once per `SUM_UP`.
     fn claimed(&mut self, queue: &str, jobs: u64, is_drained: bool, now: Instant) -> Option<String> {
         let claimed = self.claimed.entry(queue.to_owned()).or_default();
         claimed.jobs += jobs;
@@ -84,7 +84,7 @@ impl Log {
     }
 }
 
-/// The text of an event, unless it happens all the time or is about what a person did.
+/// The log text for an event. `None` for high-frequency events and user actions.
 pub fn event_text(event: &Event) -> Option<String> {
     let seconds = |ms: &u64| if *ms < 100 { format!("{ms}ms") } else { age(*ms as f64 / 1e3) };
     Some(match event {
@@ -164,7 +164,7 @@ fn worker_text(event: &WorkerEvent) -> Option<String> {
     })
 }
 
-/// `jobs: 1,004 jobs found by wake-ups in 2 scans`.
+/// Formats a line such as `jobs: 1,004 jobs found by wake-ups in 2 scans`.
 pub fn found_text(queue: &str, reason: ScanReason, jobs: u64, scans: u64) -> String {
     let by = match reason {
         ScanReason::Startup => "the startup scan",

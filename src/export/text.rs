@@ -67,8 +67,8 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
     out
 }
 
-/// Everything that is wrong, and what can't be checked. Problems of the server come with the first queue. If a table can't be
-/// read, all its figures have the same reason.
+/// Lists all problems and the checks that couldn't run. Server-wide problems are listed under the first queue. Each
+/// "can't check" reason appears once, because all figures of an unreadable table share the same reason.
 fn list_findings(out: &mut String, facts: Facts<'_>, is_first: bool) {
     let mut reasons = BTreeSet::new();
     for finding in FINDINGS.iter().filter(|f| is_first || !is_server_wide(f)) {

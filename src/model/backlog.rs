@@ -21,7 +21,7 @@ text_enum! {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TypeCount {
-    /// Hash that the server made of the type. It identifies the type even if its text was cleaned.
+    /// Hash of the job type, computed by the server. It identifies the type even if `clean` changed the name.
     pub key: String,
     /// Type or topic, cleaned. If the table holds several queues: `queue/type`.
     pub job_type: String,
@@ -43,8 +43,8 @@ pub struct JobTimes {
     pub run: Percentiles,
 }
 
-/// Jobs of one state, counted by type in a limited number of rows: the oldest ready, the next scheduled, the earliest
-/// expiries, the newest failures or the last finished.
+/// Jobs of one state, counted by type. Only a limited number of rows is read: the oldest ready jobs, the next scheduled
+/// ones, the leases that expire first, or the most recently failed or finished jobs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ByType {
     /// Sorted by number of jobs, largest first.
@@ -57,12 +57,12 @@ pub struct ByType {
 /// Failed jobs whose errors differ only in ids, numbers and quoted values.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Cause {
-    /// The error in one line, with `*` for what differs: `SMTP 421 * try again later`.
+    /// The error on one line, with `*` for the parts that vary: `SMTP 421 * try again later`.
     pub cause: String,
     pub jobs: u64,
     /// Number of job types.
     pub types: u64,
-    /// The type, or one of them.
+    /// The job type. If there are several, one example.
     pub job_type: String,
     /// When the first and the last of these jobs failed, if the table has a column for it.
     pub first: Option<DateTime<Utc>>,
@@ -73,7 +73,7 @@ pub struct Cause {
 pub struct Causes {
     /// Sorted by number of jobs, largest first.
     pub causes: Vec<Cause>,
-    /// Number of failed jobs that were read, the newest ones.
+    /// Number of failed jobs that were read, starting from the newest.
     pub seen: u64,
     /// Whether there are more failed jobs than were read.
     pub more: bool,
@@ -106,7 +106,7 @@ pub struct Backlog {
     pub done: Reading<ByType>,
     pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
-    /// Causes of dead rows or old WAL that the server can't remove, oldest first.
+    /// Everything that keeps the server from removing dead rows or old WAL, oldest first.
     pub pins: Reading<Vec<VacuumBlocker>>,
     pub inconsistent: Reading<Inconsistent>,
     pub triggers: Reading<Vec<NotifyTrigger>>,
@@ -148,16 +148,16 @@ pub struct JobRow {
     pub error: Option<String>,
 }
 
-/// Conditions for a list of jobs. Without any, all jobs match.
+/// Filter for a job list. An empty filter matches all jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct JobQuery {
-    /// Key of the type.
+    /// Hash of the job type (`TypeCount::key`).
     pub key: Option<String>,
     pub state: Option<JobState>,
-    /// The error as [`Cause`] has it.
+    /// The normalized error, as in [`Cause`].
     pub cause: Option<String>,
-    /// An id, a part of the type or the error, or `field=value` in the payload. Not in recordings, because payloads aren't.
+    /// An id, a substring of the type or error, or a payload's `field=value`. Left out of recordings, as payloads are.
     #[serde(skip)]
     pub text: Option<String>,
 }
@@ -175,7 +175,7 @@ impl JobQuery {
         }
     }
 
-    /// The field of the payload and its value, if the text asks for one.
+    /// The payload field and value to search for, if the text has the form `field=value`.
     pub fn field(&self) -> Option<(&str, &str)> {
         let (field, value) = self.text.as_ref()?.split_once('=')?;
         Some((field.trim(), value.trim()))
@@ -190,7 +190,7 @@ pub struct JobList {
     pub taken_at: DateTime<Utc>,
     /// Running jobs, then ready, scheduled, failed and done ones.
     pub jobs: Reading<Vec<JobRow>>,
-    /// Only the first jobs of each state were searched, at most this many.
+    /// The search covered at most this many jobs of each state, starting from the first.
     #[serde(default)]
     pub searched: u64,
     /// At most this many jobs of each state are listed.
@@ -209,7 +209,7 @@ pub struct Payload {
     pub text: Option<String>,
 }
 
-/// An earlier release of a job by hand.
+/// An earlier manual release of a job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PastRelease {
     pub at: DateTime<Utc>,
@@ -225,9 +225,9 @@ pub struct JobFacts {
     pub status: String,
     pub key: Option<String>,
     pub created: Option<DateTime<Utc>>,
-    /// Due time, also for jobs that don't wait. `None` for infinity.
+    /// Due time, whatever state the job is in. `None` for infinity.
     pub run_at: Option<DateTime<Utc>>,
-    /// When its last attempt started.
+    /// When the job's last attempt started.
     pub started: Option<DateTime<Utc>>,
     pub finished: Option<DateTime<Utc>>,
     pub expires: Option<DateTime<Utc>>,
@@ -239,7 +239,7 @@ pub struct JobFacts {
 }
 
 impl JobFacts {
-    /// Time from when the job was due until it started. `None` if it waits again.
+    /// Time from when the job was due until it started. `None` if it has been rescheduled since.
     pub fn waited(&self) -> Option<TimeDelta> {
         let (started, run_at) = (self.started?, self.run_at?);
         let since = self.created.map_or(run_at, |created| created.max(run_at));
@@ -259,7 +259,7 @@ pub struct PlaceInLine {
     pub locked: LockedRows,
     /// Ready jobs that were due earlier.
     pub ahead: u64,
-    /// There are more than `ahead`.
+    /// Whether counting stopped at its limit, so that `ahead` is a lower bound.
     pub more: bool,
 }
 

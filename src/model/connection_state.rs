@@ -37,7 +37,7 @@ pub enum ListenState {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Embedded {
     Off {
-        /// Why it ended, unless someone asked for it.
+        /// Why the worker stopped. `None` if it was asked to.
         trouble: Option<String>,
     },
     Starting,

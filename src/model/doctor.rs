@@ -24,7 +24,7 @@ text_enum! {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Check {
     pub check: String,
-    /// `None` if it's about the server or the session.
+    /// `None` if the check is about the server or the session.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub queue: Option<String>,
     pub standing: Standing,

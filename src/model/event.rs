@@ -68,7 +68,7 @@ pub enum Listen {
         after_ms: u64,
         loss: ErrorDetails,
     },
-    /// LISTEN has no effect, because it went to another backend: there is a pooler without session mode. Only fallback
+    /// LISTEN has no effect, because a pooler that isn't in session mode sent it to another backend. Only fallback
     /// scans find jobs.
     Deaf {
         why: String,
@@ -82,13 +82,13 @@ pub enum Listen {
 pub struct Wake {
     pub channel: String,
     pub count: u64,
-    /// Length of the longest payload in bytes, if it's longer than a hint should be.
+    /// Length of the longest payload in bytes, if it's longer than a wake-up's payload should be.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub too_long: Option<usize>,
-    /// When jobs became due that were committed now, in seconds since 1970.
+    /// Due times of the newly committed jobs, in seconds since 1970.
     #[serde(skip)]
     pub due: Vec<f64>,
-    /// Some jobs may have become due at other times.
+    /// Whether a wake-up came without a due time, so that `due` may be incomplete.
     #[serde(skip)]
     pub is_due_unknown: bool,
 }
@@ -102,7 +102,7 @@ impl Wake {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
     pub phases: Phases,
-    /// Time from the lost connection until the first claims were answered.
+    /// Time from losing the connection until the first claims returned.
     pub scanned_ms: u64,
     /// Jobs that these claims found.
     pub jobs: u64,
@@ -115,7 +115,7 @@ pub enum WorkerEvent {
     },
     Stopped {
         given_back: u64,
-        /// Why it stopped, unless someone asked for it.
+        /// Why the worker stopped. `None` if it was asked to.
         trouble: Option<String>,
     },
     Drained {
@@ -139,7 +139,7 @@ pub enum WorkerEvent {
         id: String,
         /// The worker's last step: done, failed or renew.
         what: String,
-        /// An earlier attempt got no answer, so it may have worked.
+        /// An earlier try got no response from the server, so it may have succeeded.
         #[serde(default)]
         unanswered: bool,
     },
@@ -165,11 +165,11 @@ pub enum WorkerEvent {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum ActionEvent {
-    /// The answer to [`Intent::Preview`](super::Intent::Preview).
+    /// The response to [`Intent::Preview`](super::Intent::Preview).
     Preview(Box<Preview>),
     /// Number of jobs that an operation has handled so far.
     Progress(u64),
-    /// How far a careful retry has come, for people.
+    /// Progress message of a careful retry (see `JobMatch::careful`).
     Step(String),
     Ended(Ended),
     FaultDone {
@@ -179,7 +179,7 @@ pub enum ActionEvent {
         what: String,
         why: String,
     },
-    /// An event from a recording of another version.
+    /// An unknown event, recorded by another version of pgwake.
     #[serde(untagged)]
     Other(serde_json::Value),
 }
@@ -213,7 +213,7 @@ pub enum Event {
     Moments(Moments),
     Worker(WorkerEvent),
     Action(ActionEvent),
-    /// A lesson or a fault of the demo began or went on.
+    /// A demo lesson or fault started or made progress.
     Guide(Guide),
     Note(Note),
     /// The plan of a claim. Only old recordings have it.

@@ -4,12 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Reading, locker_name};
 
-/// Longest lists of a sample. If a list is that long, there may be more.
+/// Maximum lengths of the lists in a sample. A list that reaches its limit may be incomplete.
 pub mod bounds {
     pub const SESSIONS: usize = 100;
     /// Waiting sessions whose blockers are read, longest waits first.
     pub const WAITS: usize = 50;
-    /// Pins of each kind.
+    /// VACUUM blockers of each kind.
     pub const PINS: usize = 30;
 }
 
@@ -35,7 +35,7 @@ pub struct TableLock {
     pub pid: Option<i32>,
     pub prepared: Option<String>,
     pub application: String,
-    /// Whether the session has the lock. If it waits for it, later sessions wait behind it.
+    /// Whether the session holds the lock. If it's still waiting, later sessions queue up behind it.
     pub granted: bool,
     /// As in `pg_locks`, such as `AccessExclusiveLock`.
     pub mode: String,
@@ -72,7 +72,7 @@ pub struct RowLocker {
     pub rows: u64,
 }
 
-/// Sessions that have locked the first due rows. Rows that several transactions share are missing.
+/// Sessions that have locked the first due rows. Rows locked by several transactions at once aren't detected.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LockedRows {
@@ -82,10 +82,10 @@ pub struct LockedRows {
 }
 
 impl LockedRows {
-    /// Reason for not reading locks: workers claim all due rows, so nobody else has locked them.
+    /// The reason given when row locks aren't checked: workers are claiming all due rows, so none can be stuck.
     pub const NOT_ASKED: &str = "due rows don't wait";
 
-    /// The main locker, if most rows are locked and it isn't a worker, which would unlock them within a moment.
+    /// The main locker, if at least half the rows are locked. Short transactions, such as claims, don't count.
     pub fn stuck_by(&self) -> Option<&RowLocker> {
         (self.seen > 0 && self.locked() * 2 >= self.seen).then_some(())?;
         self.by.iter().find(|l| l.seconds.is_none_or(|s| s >= LASTS))
@@ -122,19 +122,19 @@ pub struct Evidence {
     /// Whether row security hides rows from this role, so that counts may be too low.
     pub row_security: Reading<bool>,
     pub hidden: Reading<Hidden>,
-    /// Age of the longest transaction of a client in seconds. `None` if none is open.
+    /// Age of the oldest open client transaction, in seconds. `None` if there is none.
     pub longest_transaction: Reading<Option<f64>>,
     /// Whether new sessions are read-only, though the server isn't a standby.
     pub read_only: Reading<bool>,
     /// On a standby: seconds behind the primary.
     pub behind: Reading<f64>,
-    /// Share of the last seconds in which jobs were due although nothing ran, 0 to 1.
+    /// Share of the last 15 seconds in which jobs were due but none was running, 0 to 1.
     pub idle_waits: Reading<f64>,
-    /// Why reading the first jobs takes long. Only while it does.
+    /// The snapshot that slows down reads at the head of the queue. Set only while those reads are slow.
     pub old_snapshot: Reading<Option<OldSnapshot>>,
 }
 
-/// The oldest transaction that keeps dead rows, while everything that reads the queue has to walk past them.
+/// The oldest transaction that holds back VACUUM, so that every read of the queue has to skip dead rows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OldSnapshot {
@@ -144,7 +144,7 @@ pub struct OldSnapshot {
 }
 
 impl Evidence {
-    /// Seconds until the notification queue is full, if it keeps growing like now.
+    /// Seconds until the notification queue is full at the current growth rate.
     pub fn full_in(&self, usage: f64) -> Option<f64> {
         let growth = *self.queue_growth.current()?;
         // One more page now and then isn't a trend.
@@ -171,7 +171,7 @@ pub struct VacuumBlocker {
     /// Name of the prepared transaction or slot. For sessions and standbys, the application_name.
     pub name: String,
     pub about: String,
-    /// Age of the oldest transaction that it may need, counted in transactions.
+    /// Age of the oldest transaction id that the blocker may still need, in transactions.
     pub xids: Option<i64>,
     pub seconds: Option<f64>,
     /// Bytes of WAL that a slot keeps.

@@ -11,7 +11,7 @@ text_enum! {
     pub enum Fault {
         /// Ends the LISTEN sessions of the dashboard and the workers.
         KillListener = "kill the listeners",
-        /// One LISTEN session stops answering, but its socket stays open.
+        /// One LISTEN session stops responding, but its socket stays open.
         FreezeListener = "freeze a listener for 30 seconds",
         ListenerDown = "add 100 jobs while no worker runs",
         /// A listener with an open transaction keeps the notification queue from shrinking.
@@ -40,7 +40,7 @@ text_enum! {
 }
 
 impl Fault {
-    /// Whether the headline of the dashboard should report it.
+    /// Whether the dashboard's headline should report this fault.
     pub fn is_trouble(self) -> bool {
         !matches!(
             self,

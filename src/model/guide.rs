@@ -1,4 +1,4 @@
-//! Lessons of the demo, and the box that says what to expect of a lesson or a fault.
+//! The demo's lessons, and the on-screen guide that says what to expect from a lesson or a fault.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -57,14 +57,14 @@ impl Lesson {
     }
 }
 
-/// The box of a lesson or a fault: its effect, the expected steps, and how to end it.
+/// The on-screen guide for a lesson or a fault: its effect, the expected steps, and how to end it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Guide {
     pub title: String,
     pub expected: Vec<Expected>,
     /// The outcome, or how to undo the fault.
     pub advice: String,
-    /// The lesson, which a key runs again.
+    /// The lesson being shown, so that a key press can rerun it. `None` for a fault.
     pub lesson: Option<Lesson>,
     /// Beginning and end of the lesson, by the server's clock.
     pub since: Option<DateTime<Utc>>,
@@ -79,7 +79,7 @@ pub struct Expected {
 }
 
 impl Guide {
-    /// The box of a fault. Its ticks follow the headline of the dashboard.
+    /// Builds the guide for a fault. The expected steps are ticked off as the dashboard's headline changes.
     pub fn of_fault(fault: Fault, what_happened: String) -> Self {
         let title = fault.title().to_owned();
         if !fault.is_trouble() {
@@ -91,7 +91,7 @@ impl Guide {
         Self { title, expected, advice: what_happened, ..Self::default() }
     }
 
-    /// Ticks off what has come true of a fault after so many seconds. `is_well`: the headline reports no trouble.
+    /// Ticks off a fault's next step at `seconds`, if it has happened. `is_well`: the headline reports no trouble.
     pub fn follow_fault(&mut self, is_well: bool, seconds: f64) {
         let wanted = [false, true];
         let next = self.expected.iter_mut().zip(wanted).find(|(e, _)| e.outcome.is_none());
@@ -101,7 +101,7 @@ impl Guide {
         }
     }
 
-    /// Whether it's a lesson that hasn't ended or failed yet.
+    /// Whether this guide shows a lesson that hasn't ended or failed yet.
     pub fn is_running(&self) -> bool {
         self.lesson.is_some() && self.until.is_none() && !self.expected.is_empty()
     }

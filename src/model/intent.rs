@@ -9,7 +9,7 @@ pub enum Intent {
     Quit,
     /// Find out what an operation would do.
     Preview(Operation),
-    /// Do what a person has confirmed.
+    /// Run an operation that the user has confirmed.
     Run(Box<Preview>),
     /// Stop an operation on many jobs after the current batch.
     Stop,
@@ -29,12 +29,12 @@ pub enum Intent {
     Pace {
         interval_ms: u64,
     },
-    /// Ask workers for their single steps, or stop asking.
+    /// Turn the workers' step-by-step reporting on or off.
     Watch {
         on: bool,
     },
     Fault(Fault),
-    /// Run a lesson of the demo. `None`: end it, and let the producers go on.
+    /// Run a demo lesson. `None` ends the lesson and resumes the producers.
     Lesson(Option<Lesson>),
     /// Copy a text to the clipboard. The screen's main loop does this.
     Copy(String),

@@ -15,7 +15,7 @@ pub enum Fencing {
     None,
     /// The library checks the lease.
     Ignored,
-    /// The library checks the state or the worker's name, but not the run.
+    /// The library checks the state or the worker's name, but not which attempt the result belongs to.
     May,
     /// The library checks only the id.
     Will,
@@ -66,7 +66,7 @@ pub struct Lease {
     pub max_attempts: Option<i64>,
     /// Earlier leases that expired without a result, if attempts don't include them.
     pub expiries: Option<i64>,
-    /// When it began. `None` if the table doesn't have that.
+    /// When the lease began. `None` if the table doesn't record it.
     #[serde(default, alias = "seen_since")]
     pub since: Option<DateTime<Utc>>,
 }
@@ -83,7 +83,7 @@ pub struct Holder {
     /// All leases, including expired ones.
     pub held: u64,
     pub expired: u64,
-    /// The earliest `since` of its leases.
+    /// When this worker's oldest lease began.
     pub oldest_since: Option<DateTime<Utc>>,
     pub next_expiry: Option<DateTime<Utc>>,
     /// Last heartbeat in `pgwake.workers`, if the worker reports there.

@@ -4,9 +4,9 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Treatment {
     Honoured,
-    /// Accepted without effect, with the reason.
+    /// Accepted but ignored. The string says why.
     Idle(&'static str),
-    /// Only these values are accepted, because pgwake does the same anyway. The text helps with other values.
+    /// Only the listed values are accepted, since they match what pgwake does. The string is the hint for other values.
     Only(&'static [&'static str], &'static str),
 }
 

@@ -57,7 +57,7 @@ pub const BUILD: &str = env!("BUILD_VERSION");
 /// The current time. It's passed as an argument, so that functions return the same result for the same input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Now {
-    /// Time since the program started. It shows how old data is.
+    /// Time since the program started. Used to measure the age of data.
     pub mono: Duration,
     /// This computer's clock, for display only. Ages and expiries use the server's clock.
     pub wall: DateTime<Utc>,

@@ -30,7 +30,7 @@ impl JobAction {
         }
     }
 
-    /// States of the jobs that the action is for.
+    /// The job states that the action applies to.
     pub fn states(self) -> &'static [JobState] {
         match self {
             Self::Release => &[JobState::Running],
@@ -49,7 +49,7 @@ impl JobAction {
         self != Self::GiveUp
     }
 
-    /// Explains why the action doesn't work for jobs in this state, if so.
+    /// Explains why the action doesn't apply to jobs in this state. `None` if it does.
     pub fn refusal(self, state: Option<JobState>) -> Option<String> {
         if self.applies_to(state) {
             return None;
@@ -73,7 +73,7 @@ text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
     pub enum Ending {
-        /// Cancels the running statement (`pg_cancel_backend`). A transaction without one stays open.
+        /// Cancels the running statement (`pg_cancel_backend`). An idle transaction stays open.
         Cancel = "cancel",
         /// Ends the session and rolls its transaction back (`pg_terminate_backend`).
         Terminate = "terminate",
@@ -88,7 +88,7 @@ pub enum Operation {
         action: JobAction,
         which: Which,
     },
-    /// `blocks` says who waits for the session.
+    /// Cancels or terminates a session. `blocks` describes the sessions that are waiting for it.
     End {
         how: Ending,
         session: Box<Session>,
@@ -101,7 +101,7 @@ pub enum Operation {
         queue: String,
         /// Empty: the whole queue.
         job_type: String,
-        /// `false`: let it go on.
+        /// `true` pauses, `false` resumes.
         on: bool,
     },
 }
@@ -109,16 +109,16 @@ pub enum Operation {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Which {
     Job(String),
-    /// All jobs that the action is for and that match.
+    /// All jobs that match the filter and that the action applies to.
     All(JobMatch),
 }
 
-/// Conditions for jobs. Without any, all match.
+/// Filter for a bulk action. An empty filter matches all jobs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct JobMatch {
-    /// Name of the type, or its key in lists.
+    /// The job type's name or its hash (`TypeCount::key`).
     pub job_type: Option<String>,
-    /// The type, for people.
+    /// Display name of the job type.
     pub type_title: String,
     pub workers: Option<Vec<String>>,
     /// Part of the last error.
@@ -127,15 +127,15 @@ pub struct JobMatch {
     pub older_than_s: Option<f64>,
     /// Releases leases that haven't expired, too.
     pub live: bool,
-    /// The error as [`super::Cause`] has it.
+    /// The normalized error, as in [`super::Cause`].
     pub cause: Option<String>,
     /// Retries a few jobs first, and the others only if those succeed.
     #[serde(default)]
     pub careful: bool,
 }
 
-/// A job as it was shown: its place in the table, and the transaction that wrote this version. Every change of the job
-/// gives it another version, and then the operation does nothing to it.
+/// The row version of a job that was shown to the user: its ctid (`place`) and the transaction that wrote it. Any
+/// change to the job creates a new version, which the operation leaves alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShownJob {
     pub id: String,
@@ -143,7 +143,7 @@ pub struct ShownJob {
     pub version: String,
 }
 
-/// What an operation would do. A person confirms it, and then exactly this is done.
+/// Describes what an operation would do. Once the user confirms, exactly that is carried out.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Preview {
     pub operation: Operation,
@@ -156,9 +156,9 @@ pub struct Preview {
     pub warnings: Vec<String>,
     /// The statement, if there is one.
     pub sql: String,
-    /// What a person has to type first, and what that is. `None`: Enter is enough.
+    /// Typed confirmation: a label such as "the job id", and the text the user must type. `None`: Enter is enough.
     pub typing: Option<(String, String)>,
-    /// Why it can't be done, if so.
+    /// Why the operation isn't possible. `None` if it is.
     pub refusal: Option<String>,
     #[serde(skip)]
     pub jobs: Vec<ShownJob>,
@@ -179,7 +179,7 @@ impl Preview {
         }
     }
 
-    /// Whether a person can stop it while it runs.
+    /// Whether the user can stop the operation while it runs.
     pub fn can_be_stopped(&self) -> bool {
         let is_careful =
             matches!(&self.operation, Operation::Jobs { which: Which::All(only), .. } if only.careful);
@@ -189,11 +189,11 @@ impl Preview {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ended {
-    /// Empty for a session.
+    /// Empty if the operation targeted a session.
     pub queue: String,
-    /// As in the preview.
+    /// Same text as `Preview::target`.
     pub target: String,
-    /// Whether all of it was done.
+    /// Whether the whole operation succeeded.
     pub ok: bool,
     /// Such as `39 jobs released, job 7 skipped: 23505 duplicate key`.
     pub text: String,

@@ -1,4 +1,4 @@
-//! Values that know how reliable and how old they are.
+//! Values read from the database, each with its accuracy and the time it was read.
 
 use std::fmt;
 
@@ -9,12 +9,12 @@ use super::text_enum::text_enum;
 
 text_enum! {
     mark:
-    /// With the mark that stands before a value.
+    /// How exact a value is. `mark()` returns the prefix to display with the value, as in `≥10,000` or `~250`.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
     pub enum Quality {
         Exact = "",
-        /// The count stopped at its limit.
+        /// A lower bound, for example because counting stopped at its limit.
         AtLeast = "≥",
         /// Derived from counters or statistics.
         Estimate = "~",
@@ -34,7 +34,7 @@ pub enum Trouble {
     Locked,
     /// The table or schema doesn't exist (42P01, 3F000 …).
     Missing,
-    /// The value makes no sense on this server or profile, with the reason.
+    /// The value doesn't apply to this server or profile. The string says why.
     #[serde(rename = "not_here")]
     NotApplicable(String),
     Disconnected,
@@ -47,7 +47,7 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// The reason of [`Trouble::NotApplicable`] on a standby.
+    /// The reason given in [`Trouble::NotApplicable`] for values that a standby can't provide.
     pub const ONLY_PRIMARY: &str = "only the primary knows";
 
     pub fn hidden_rows() -> Self {
@@ -71,9 +71,9 @@ impl fmt::Display for Trouble {
     }
 }
 
-/// A value with its quality and age, or the reason why there is none. An unknown value is never zero.
+/// A value with its accuracy and timestamp, or the reason it couldn't be read. Unknown is never reported as zero.
 ///
-/// If the newest attempt to read it failed, the last value stays, and [`Reading::trouble`] explains why it's old.
+/// If the latest read failed, the previous value is kept, and [`Reading::trouble`] returns the error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound(serialize = "T: Serialize", deserialize = "T: Deserialize<'de>"))]
 pub struct Reading<T> {
@@ -114,12 +114,12 @@ impl<T> Reading<T> {
         }
     }
 
-    /// The value, even if it's old.
+    /// The last known value, even if the latest read failed.
     pub fn value(&self) -> Option<&T> {
         self.value.as_ref()
     }
 
-    /// The value, unless it's old.
+    /// The value, only if the latest read succeeded.
     pub fn current(&self) -> Option<&T> {
         if self.trouble.is_none() { self.value.as_ref() } else { None }
     }
@@ -132,7 +132,7 @@ impl<T> Reading<T> {
         self.quality
     }
 
-    /// Time of the value, by the server's clock.
+    /// When the value was read, by the server's clock.
     pub fn at(&self) -> Option<DateTime<Utc>> {
         self.at
     }
@@ -157,8 +157,8 @@ impl<T> Default for Reading<T> {
     }
 }
 
-/// Writes an optional value as a list, because null would be ambiguous: the age of the oldest ready job can be unknown, or
-/// known to be `None` because nothing is ready.
+/// Serializes an `Option` as a list of zero or one items, because null would be ambiguous: the age of the oldest ready
+/// job can be unknown, or known to be `None` because nothing is ready.
 mod maybe {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

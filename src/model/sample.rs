@@ -1,4 +1,4 @@
-//! Samples: everything that the sampler reads of a queue every second or so.
+//! Samples: everything that the sampler reads about a queue, roughly once a second.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -32,13 +32,13 @@ pub struct Flow {
 pub struct Vitals {
     /// Age of the oldest ready job in seconds. `None` if nothing is ready.
     pub oldest_ready: Reading<Option<f64>>,
-    /// Used share of the server's notification queue, 0 to 1.
+    /// How full the server's notification queue is, 0 to 1.
     pub queue_usage: Reading<f64>,
     /// got ÷ (got + contended + error) of all workers in the last minute. `None` without claims.
     pub claim_success: Reading<Option<f64>>,
     /// error ÷ (got + contended + error) of all workers in the last minute. `None` without claims.
     pub claim_errors: Reading<Option<f64>>,
-    /// p99 of the statement that claims jobs, of the slowest worker.
+    /// The slowest worker's p99 duration of the claim statement.
     pub claim_p99_ms: Reading<Option<f64>>,
     /// Seconds from a lost connection to the end of the scan for missed jobs, p95 of the slowest worker.
     pub recovery_p95: Reading<Option<f64>>,
@@ -70,7 +70,7 @@ impl Cost {
 pub struct Pause {
     /// Empty: the whole queue.
     pub job_type: String,
-    /// It's the name of a queue, because the table has several.
+    /// Whether `job_type` names a queue, in a table that holds several.
     #[serde(default)]
     pub is_queue: bool,
     pub since: DateTime<Utc>,
@@ -79,12 +79,12 @@ pub struct Pause {
 }
 
 impl Pause {
-    /// `, by ops@db-1`, if it's known.
+    /// `, by ops@db-1`, or an empty string if the user is unknown.
     pub fn by_whom(&self) -> String {
         if self.by.is_empty() { String::new() } else { format!(", by {}", self.by) }
     }
 
-    /// `job_type` is `queue/type` if the table has several queues.
+    /// Whether this pause applies to `job_type`, which is `queue/type` if the table holds several queues.
     pub fn covers(&self, job_type: &str) -> bool {
         let rest = job_type.strip_prefix(&self.job_type);
         self.job_type.is_empty()
@@ -97,7 +97,7 @@ impl Pause {
 #[serde(default)]
 pub struct Sample {
     pub queue: String,
-    /// Number of the sample since the start.
+    /// Sequence number of this sample.
     pub pass: u64,
     /// By the server's clock.
     pub taken_at: DateTime<Utc>,

@@ -1,4 +1,4 @@
-//! The server and its queues, as far as they don't change while connected.
+//! Facts about the server and its queues that don't change during a connection.
 
 use serde::{Deserialize, Serialize};
 
@@ -43,9 +43,9 @@ pub struct Server {
     /// Such as `15.18`.
     pub version: String,
     pub role: Role,
-    /// Why actions are off, if so: a standby, a read-only target, `--read-only`.
+    /// Why actions are disabled, if they are: a standby, a read-only target or `--read-only`.
     pub read_only: Option<String>,
     pub pid: i32,
-    /// In the order of the screen.
+    /// In display order.
     pub queues: Vec<QueueFacts>,
 }

@@ -43,15 +43,15 @@ pub struct Session {
     pub lock: Option<LockWait>,
 }
 
-/// The lock that lets transactions with notifications commit only one at a time (`pg_locks`: object lock on `pg_database`
-/// with database 0).
+/// The lock that serializes the commits of transactions that sent a NOTIFY (in `pg_locks`: an object lock on
+/// `pg_database` with database 0).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NotifyLock {
     pub holder: Option<i32>,
     pub waiters: u64,
     pub application: String,
-    /// Wait event of the holder as `Type/event`. `IPC/SyncRep` means that a standby doesn't answer.
+    /// Wait event of the holder as `Type/event`. `IPC/SyncRep` means that a standby isn't responding.
     pub wait: Option<String>,
     /// Seconds since the holder's last statement began, which is usually its COMMIT.
     pub committing_s: Option<f64>,
@@ -63,11 +63,11 @@ pub struct NotifyLock {
     pub waiting: Vec<i32>,
 }
 
-/// Commits normally take milliseconds, also with a synchronous standby.
+/// Commits normally take milliseconds, even with a synchronous standby.
 const LONG_COMMIT_S: f64 = 2.0;
 
 impl NotifyLock {
-    /// Whether producers wait for it, or the next one will.
+    /// Whether producers are waiting for the lock, or it has been held so long that the next producer will have to.
     pub fn is_stuck(&self) -> bool {
         self.waiters > 0 || self.holder.is_some() && self.committing_s.is_some_and(|s| s >= LONG_COMMIT_S)
     }

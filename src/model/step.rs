@@ -1,4 +1,4 @@
-//! Single steps of workers and producers, fine enough to follow a wake-up from its commit to the finished job.
+//! Individual steps of workers and producers, detailed enough to trace a wake-up from commit to finished job.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -18,15 +18,15 @@ pub struct TimedStep {
 pub enum Step {
     /// A producer sent COMMIT. Only the demo's producers report this.
     Committed { jobs: u64, wakeups: u64 },
-    /// Something else that a producer or a session of a lesson did.
+    /// Any other action by a producer or by one of a lesson's sessions.
     Did(String),
-    /// So many wake-ups arrived.
+    /// This many wake-ups arrived.
     Heard(u64),
-    /// Began to look for jobs.
+    /// The worker started a scan.
     Looked(ScanReason),
     Claimed {
         jobs: u64,
-        /// The first of them.
+        /// Id of the first claimed job.
         id: String,
         job_type: String,
         ms: f64,
@@ -34,20 +34,20 @@ pub enum Step {
         /// Time since the jobs were due. `None` for scheduled jobs and retries, which have no wake-up.
         waited_ms: Option<f64>,
     },
-    /// Looked, and no job was left to claim.
+    /// The scan found no job to claim.
     FoundNothing,
     Finished {
         jobs: u64,
-        /// The job that the last [`Step::Claimed`] names, if it's one of them.
+        /// The id from the last [`Step::Claimed`], if that job is among the finished ones.
         id: Option<String>,
         /// `done`, `failed` or `later`.
         how: String,
-        /// Jobs that the worker still has.
+        /// Number of jobs that the worker still holds.
         left: u64,
     },
 }
 
-/// The source of a step, in the order of the screen.
+/// The source of a step. Variants are in display order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Who {

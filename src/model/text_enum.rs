@@ -1,7 +1,7 @@
 //! A macro for enums with a text for each variant.
 
-/// Defines an enum with a constant `ALL`, a method that returns the text of a variant, and `from_word`, which finds the
-/// variant with a text. The first word is the name of the method.
+/// Defines an enum with a constant `ALL`, a method that returns a variant's text, and `from_word`, which looks up a
+/// variant by its text. The identifier before the colon names the method.
 macro_rules! text_enum {
     ($word:ident: $(#[$about:meta])* pub enum $name:ident { $($(#[$doc:meta])* $variant:ident = $text:literal,)* }) => {
         $(#[$about])*

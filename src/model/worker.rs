@@ -1,4 +1,4 @@
-//! Reports of workers in `pgwake.workers`.
+//! The status that workers report in `pgwake.workers`.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -117,7 +117,7 @@ impl Counters {
         self.claims_got + self.claims_empty + self.claims_contended + self.claims_error
     }
 
-    /// The difference to earlier counters. `None` if one went backwards, because the worker has restarted.
+    /// The increase since `earlier`. `None` if a counter went backwards, which means that the worker restarted.
     pub fn since(&self, earlier: &Self) -> Option<Self> {
         let (now, before) = (self.values(), earlier.values());
         let more = std::array::from_fn(|i| now[i].saturating_sub(before[i]));
@@ -146,7 +146,7 @@ text_enum! {
         /// The worker may claim more jobs in this period.
         #[default]
         Open = "open",
-        /// The budget was used up. The server's load was fine, so there was a new budget at once.
+        /// The budget was used up, but was renewed immediately because the server's load was fine.
         Renewed = "renewed",
         /// The budget is used up and the server's load is high, so the worker waits for the next period.
         Waiting = "waiting",
@@ -170,27 +170,27 @@ pub struct WorkerRow {
     pub recovery: Percentiles,
     /// Time from a wake-up to the claim.
     pub wake_latency: Percentiles,
-    /// Time of the statement that claims jobs, without the network.
+    /// Duration of the claim statement, excluding network time.
     pub claim: Percentiles,
     pub budget: BudgetState,
     /// Job types that the worker claims. Empty means all.
     pub types: Vec<String>,
-    /// Process id of its session, if it has one to itself.
+    /// Backend pid of the worker's session, unless a pooler shares that backend.
     pub backend: Option<i32>,
-    /// Seconds in which it has claimed nothing, nor tried to, up to a minute. `None` if it isn't known.
+    /// Seconds since the worker last tried to claim, according to its reports. `None` if unknown.
     pub idle_s: Option<f64>,
-    /// Whether that session is still there. `None` if it isn't known.
+    /// Whether the worker's backend still exists. `None` if unknown.
     pub connected: Option<bool>,
 }
 
 impl WorkerRow {
-    /// Whether another program wrote it with the SQL functions.
+    /// Whether this worker is another program that uses pgwake's SQL functions.
     pub fn uses_sql(&self) -> bool {
         self.version == "SQL"
     }
 
-    /// Workers send a heartbeat every 5 s. After three missing ones they count as dead, and at once if their session is gone.
-    /// Workers that use the SQL functions only report when they call one, and they look for jobs every 30 s.
+    /// Workers send a heartbeat every 5 s. They count as dead after missing three, or as soon as their session is gone.
+    /// Workers that use the SQL functions report only when they call a function, and they poll every 30 s.
     pub fn is_alive(&self, server_now: DateTime<Utc>) -> bool {
         let longest = if self.uses_sql() { 60_000 } else { 15_000 };
         self.connected != Some(false) && (server_now - self.seen_at).num_milliseconds() <= longest

@@ -19,7 +19,7 @@ struct Line<'a> {
     outcome: &'a str,
 }
 
-/// `releases.log` in the state folder (`$XDG_STATE_HOME/pgwake`), or `None` without a home.
+/// `releases.log` in the state folder (`$XDG_STATE_HOME/pgwake`), or `None` if there's no home directory.
 pub fn audit_path() -> Option<PathBuf> {
     state_file("releases.log")
 }

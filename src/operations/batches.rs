@@ -1,4 +1,4 @@
-//! Changes many jobs in batches, and says what came of it.
+//! Changes many jobs in batches, and summarizes the outcome.
 
 use super::Stopper;
 use crate::model::{ActionEvent, Event, JobAction, ShownJob, Sink};
@@ -6,12 +6,12 @@ use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::{Change, Queue};
 use crate::text::{count, counted};
 
-/// Jobs that change in one transaction, with one wake-up.
+/// Number of jobs changed per transaction. Each batch sends one wake-up.
 const BATCH: usize = 100;
-/// Jobs or workers that a text names.
+/// Maximum number of jobs or workers that a message lists by name.
 pub(super) const NAMED: usize = 3;
 
-/// Changes jobs in batches, until somebody stops it.
+/// Changes jobs in batches. Checks `stopper` before each batch.
 pub(super) async fn change_all(
     session: &Session,
     queue: &Queue,
@@ -38,7 +38,7 @@ pub(super) async fn change_all(
             Err(e) => {
                 let is_limit = e.sqlstate() == Some(sqlstate::PROGRAM_LIMIT_EXCEEDED);
                 if is_limit && change.wake {
-                    // If the notification queue is full, it works without the wake-up.
+                    // The notification queue may be full, so retry the batch without the wake-up.
                     change.wake = false;
                     left.push(jobs);
                     continue;
@@ -48,13 +48,13 @@ pub(super) async fn change_all(
                     tally.trouble = Some(e);
                     break;
                 }
-                // One bad row must not stop the rest, so look for it in halves.
+                // One bad row must not stop the rest, so bisect the batch to find it.
                 if let [_, _, ..] = jobs {
                     let (first, second) = jobs.split_at(jobs.len() / 2);
                     left.extend([second, first]);
                     continue;
                 }
-                // A job that moves to another partition right now has only changed.
+                // A retryable error, as from a concurrent move to another partition, counts as "changed meanwhile".
                 if !e.is_retryable() {
                     tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), e.details().to_string())));
                 }
@@ -72,19 +72,19 @@ pub(super) struct Tally {
     pub(super) done: u64,
     /// Jobs that were tried.
     pub(super) handled: u64,
-    /// Jobs that their library left alone.
+    /// Jobs that the queue's library declined to change.
     pub(super) refused: u64,
     /// Jobs that the server refused to change, with the reason.
     pub(super) failed: Vec<(String, String)>,
     /// Whether a wake-up was sent. `None`: none was needed.
     pub(super) woke: Option<bool>,
     stopped: bool,
-    /// Why it ended early.
+    /// The error that ended the operation early.
     pub(super) trouble: Option<Error>,
 }
 
 impl Tally {
-    /// `39 jobs released, job 7 skipped: 23505 duplicate key`.
+    /// A summary such as `39 jobs released, job 7 skipped: 23505 duplicate key`.
     pub(super) fn text(&self, action: JobAction, of: u64) -> String {
         let failed = self.failed.len() as u64;
         let changed = self.handled - (self.done + self.refused + failed).min(self.handled);

@@ -11,14 +11,14 @@ use crate::postgres::{Error, Session};
 use crate::queue::{Change, Queue};
 use crate::text::{age, count};
 
-/// Jobs that are retried first. Each later batch is [`GROWTH`] times as large, up to [`LARGEST`].
+/// Size of the first batch. Each later batch is [`GROWTH`] times as large, up to [`LARGEST`].
 const FIRST: usize = 5;
 const GROWTH: usize = 5;
 const LARGEST: usize = 500;
-/// It stops if more than one in this many jobs fails again.
+/// The retry stops if more than one in this many jobs fails again.
 const TOLERATED: u64 = 10;
 const POLL: Duration = Duration::from_millis(500);
-/// It stops if no job ends for this long: maybe no worker takes them.
+/// The retry stops if no job finishes for this long, which suggests that no worker is claiming the jobs.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 pub(super) fn effect() -> String {
@@ -28,11 +28,10 @@ pub(super) fn effect() -> String {
     )
 }
 
-/// How far a careful retry has come, in jobs.
 #[derive(Default)]
 struct Progress {
     of: u64,
-    /// Jobs that were offered to the server so far.
+    /// Jobs sent to the server so far, including skipped jobs.
     tried: u64,
     /// Jobs that had changed meanwhile, were locked, or couldn't be changed.
     skipped: u64,
@@ -40,7 +39,7 @@ struct Progress {
     failed: u64,
     /// Jobs of the current batch that haven't ended.
     waiting: u64,
-    /// Why it ended early.
+    /// Why the retry ended early.
     stopped: Option<String>,
 }
 
@@ -65,7 +64,7 @@ pub(super) async fn retry(
 }
 
 impl Progress {
-    /// Retries a batch and follows its jobs until they end.
+    /// Retries a batch and polls its jobs until they finish.
     async fn run(
         &mut self,
         session: &Session,
@@ -87,7 +86,7 @@ impl Progress {
         let (mut last, mut last_change) = (String::new(), Instant::now());
         while self.waiting > 0 || last.is_empty() {
             let ends = queue.outcomes(session, batch).await?;
-            // a skipped job is still as it was: failed
+            // Skipped jobs are still in the failed state, but they didn't fail again.
             self.failed = failed + ends.failed.saturating_sub(skipped);
             self.waiting = ends.waiting;
             self.succeeded = succeeded + tally.done.saturating_sub(self.failed - failed + self.waiting);
@@ -118,7 +117,7 @@ impl Progress {
         Ok(())
     }
 
-    /// `stopped, because jobs failed again: 5 of 42 jobs retried, 2 succeeded, 3 failed again`.
+    /// A summary such as `stopped, because jobs failed again: 5 of 42 jobs retried, 2 succeeded, 3 failed again`.
     fn text(&self) -> String {
         let why = self.stopped.as_ref().map_or_else(String::new, |why| format!("{why}: "));
         let retried = self.tried - self.skipped;

@@ -7,7 +7,7 @@ use crate::postgres::{Error, Session, Used};
 use crate::queue::{self, Audit, Change, Queue, QueueError};
 use crate::text::{age, ago, attempts, clean, clean_block, count, counted};
 
-/// Limit for the jobs of one operation.
+/// Maximum number of jobs in one operation.
 const MOST: i64 = 100_000;
 
 impl Operator {
@@ -91,7 +91,7 @@ async fn preview_job(
     action: JobAction,
     id: &str,
 ) -> Result<(), Error> {
-    // The version comes first: if the job changes before it's read, nothing will happen to it.
+    // Read the row version first. If the job changes before its details are read, the action won't apply.
     preview.jobs.extend(queue.find_to_change(session, id).await?);
     let facts = queue.job(session, id, false).await?;
     let now = queue::server_now(session).await?;
@@ -131,7 +131,7 @@ async fn preview_job(
     Ok(())
 }
 
-/// `job 7 of type mail, failed, attempts 5 of 5`.
+/// A description such as `job 7 of type mail, failed, attempts 5 of 5`.
 fn describe(facts: &JobFacts) -> String {
     let row = &facts.row;
     let state = row.state.map_or(facts.status.as_str(), |state| state.word());
@@ -205,7 +205,7 @@ fn describe_match(only: &JobMatch) -> String {
     text
 }
 
-/// Why nothing was done to a job that was offered.
+/// Explains why the action didn't change the previewed job.
 async fn why_unchanged(
     session: &Session,
     queue: &Queue,

@@ -1,5 +1,5 @@
 //! Everything that a person can do to jobs and sessions. Each operation has a preview, which the person confirms, and an
-//! outcome. They run on a session of their own.
+//! outcome. Operations run on a dedicated session.
 
 mod audit;
 mod batches;
@@ -38,7 +38,7 @@ impl Stopper {
         self.0.fetch_max(STOPPED, Ordering::Relaxed);
     }
 
-    /// Stops the current operation and all later ones, so that nothing goes on after a person has left.
+    /// Stops the current operation and all later ones, so that nothing keeps running after the user quits.
     pub fn stop_for_good(&self) {
         self.0.store(STOPPED_FOR_GOOD, Ordering::Relaxed);
     }
@@ -103,7 +103,7 @@ impl Operator {
         preview
     }
 
-    /// Does what a person has confirmed. Writes one line to the audit file, even if the server didn't answer.
+    /// Runs a confirmed operation. Writes one line to the audit file, even if the server didn't respond.
     pub async fn run(&mut self, preview: &Preview) -> Result<Ended, QueueError> {
         let (queue, how) = match &preview.operation {
             Operation::Jobs { queue, action, .. } => (queue.as_str(), action.word()),
@@ -157,7 +157,7 @@ impl Operator {
         Ok((&*session, found.ok_or_else(missing)?))
     }
 
-    /// Keeps a session open between actions, because during an incident the server may have no free slot. Can be cancelled.
+    /// Keeps a session open between actions, because connection slots may run out during an incident. Cancel-safe.
     pub async fn stay_connected(&mut self) -> Infallible {
         loop {
             if let Some((session, _)) = &self.open {
@@ -177,7 +177,7 @@ impl Operator {
             Some(open) if can_write(&open.0).await => open,
             old => match Session::connect(&self.conninfo, Purpose::Operator).await {
                 Ok(session) => (session, None),
-                // The server may have no free slot. Other sessions can also be ended on a read-only one.
+                // Connection slots may have run out. Keep the old session: even if read-only, it can end sessions.
                 Err(e) => old.filter(|(session, _)| session.ended().borrow().is_none()).ok_or(e)?,
             },
         };
@@ -193,8 +193,8 @@ impl Operator {
     }
 }
 
-/// Whether the session can be used again. It may be lost, still busy with a statement that took too long, or lead to an old
-/// primary that is read-only now.
+/// Whether the session can be reused. It may be lost, still busy with a statement that took too long, or connected to a
+/// former primary that is now read-only.
 async fn can_write(session: &Session) -> bool {
     let sql = "select current_setting('transaction_read_only') = 'off'";
     let answer = timeout(Duration::from_secs(2), session.query_one(sql, &[])).await;

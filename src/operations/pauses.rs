@@ -1,4 +1,4 @@
-//! Pauses a type of jobs or a whole queue, and lets it go on.
+//! Pauses and resumes a job type or a whole queue.
 
 use super::{Operator, operator_name};
 use crate::model::{JobState, Operation, Pause, Preview, TypeCount};
@@ -6,7 +6,7 @@ use crate::postgres::{Error, Session, Used};
 use crate::queue::{Queue, QueueError};
 use crate::text::{ago, clean, counted};
 
-/// Ready jobs that are counted before a pause ends.
+/// Cap on the count of ready jobs in the preview for resuming.
 const MOST_COUNTED: i64 = 10_000;
 
 impl Operator {
@@ -81,7 +81,7 @@ impl Operator {
     }
 }
 
-/// Ready jobs of a type, of one of several queues, or all: `935 jobs`.
+/// Counts ready jobs, as in `935 jobs`. `paused` is a job type, a library's named queue, or empty for all jobs.
 async fn count_waiting(session: &Session, queue: &Queue, paused: &str) -> Result<String, Error> {
     let looked = queue.by_type(session, JobState::Ready, MOST_COUNTED).await?;
     let is_paused = |t: &&TypeCount| {

@@ -7,7 +7,7 @@ use crate::model::{Ending, Operation, Preview, Session as Seen, session_name};
 use crate::queue::QueueError;
 use crate::text::age;
 
-/// What ending a session would do. It needs no answer from the server, which may be blocked by that session.
+/// Previews ending a session. Doesn't query the server, because that session might block the query.
 pub fn preview_end(operation: Operation) -> Preview {
     let Operation::End { how, session: s, blocks } = &operation else {
         return Preview::new(operation, "", "");
@@ -33,13 +33,13 @@ pub fn preview_end(operation: Operation) -> Preview {
         ("statement".to_owned(), s.query.clone().unwrap_or_else(hidden)),
     ];
     let (target, warnings) = (session_name(std::slice::from_ref(&**s), s.pid), vec![blocks.clone()]);
-    // its transaction is lost, so one key isn't enough
+    // Terminating rolls back the session's transaction, so one keypress isn't enough to confirm.
     let typing = (*how == Ending::Terminate).then(|| ("the pid".to_owned(), s.pid.to_string()));
     Preview { facts, warnings, typing, ..Preview::new(operation, target, effect) }
 }
 
 impl Operator {
-    /// Sends the signal. The outcome has the server's answer.
+    /// Cancels or terminates the backend. The returned message includes the server's response.
     pub(super) async fn end_session(
         &mut self,
         how: Ending,
@@ -49,8 +49,8 @@ impl Operator {
             Ending::Cancel => "pg_cancel_backend",
             Ending::Terminate => "pg_terminate_backend",
         };
-        // The server uses process ids again, so the start time must match. It's null if it's hidden from this role. A pooled
-        // session may be running another transaction by now, so its transaction must be at least as old as the one on the screen.
+        // Process ids get reused, so `backend_start` must match (it's null if hidden from this role). A pooled session
+        // may be in a new transaction by now, so the transaction must be at least as old as the screen showed.
         let sql = format!(
             "select {function}(a.pid) from pg_stat_activity a \
              where a.pid = $1 and a.backend_start is not distinct from $2 and a.pid <> pg_backend_pid() \

@@ -1,13 +1,13 @@
-//! Growing pauses between attempts to reconnect or retry.
+//! Exponential backoff for reconnects and retries.
 
 use std::time::Duration;
 
 const FIRST: Duration = Duration::from_millis(200);
-/// Longest pause before the random part is added, which at most doubles it.
+/// Longest pause without jitter. Jitter can double it.
 const CAP: Duration = Duration::from_secs(5);
 
-/// Counts failed attempts. The pause after each doubles from 0.2 s to 5 s, plus a random part so that many clients
-/// don't come back at the same moment.
+/// Counts failed attempts. The pause doubles with each failure, from 0.2 s to 5 s, plus jitter so that clients don't
+/// all retry at the same moment.
 #[derive(Default)]
 pub struct Backoff {
     attempts: u32,

@@ -29,7 +29,7 @@ pub mod sqlstate {
     pub const INVALID_CATALOG: &str = "3D000";
     pub const SERIALIZATION_FAILURE: &str = "40001";
     pub const DEADLOCK: &str = "40P01";
-    /// Also if a prepared statement would now return other types.
+    /// Also raised when the result types of a prepared statement have changed.
     pub const FEATURE_NOT_SUPPORTED: &str = "0A000";
     /// A text is too long for its column.
     pub const TOO_LONG: &str = "22001";
@@ -59,13 +59,13 @@ pub enum Error {
     /// A column has an unexpected type or value.
     #[error("{0}")]
     Value(String),
-    /// The question makes no sense for this queue or server, so nothing was sent.
+    /// The query doesn't apply to this queue or server, so it wasn't sent.
     #[error("{0}")]
     NotApplicable(String),
     /// Reading the table could run its owner's code with the rights of a powerful role, so nothing was run.
     #[error("{0}")]
     Untrusted(#[source] UntrustedOwner),
-    /// The server or its tables are no longer what they were when the session began, so everything has to be read again.
+    /// The server or its tables have changed since the session began, so everything has to be read again.
     #[error("{0}")]
     Changed(&'static str),
     /// The server didn't answer in time. The session can't be used again.
@@ -112,12 +112,12 @@ impl Error {
         }
     }
 
-    /// Whether the session is lost, or leads to the wrong server: one that has become read-only.
+    /// Whether to reconnect, because the session is lost or the server has become read-only.
     pub fn needs_new_session(&self) -> bool {
         self.is_session_lost() || self.sqlstate() == Some(sqlstate::READ_ONLY)
     }
 
-    /// Describes the result of a failed change, such as `nothing was added`. If the connection was lost meanwhile, it's unknown.
+    /// Describes the outcome of a failed write: `nothing was added`, or unknown if the connection was lost in flight.
     pub fn outcome(&self, done: &str) -> String {
         match self.is_session_lost() && !matches!(self, Self::Connect { .. } | Self::Tls(_)) {
             true => format!("it's unknown whether anything was {done}, so check before you try again"),
@@ -125,15 +125,16 @@ impl Error {
         }
     }
 
-    /// Whether the data of a single row may have caused the error: class 22 data exception, 23 integrity constraint
-    /// violation, P0 exception raised by a function. Functions may also have codes of their own, such as `PT409` and `45000`. Manual: "PostgreSQL Error Codes".
+    /// Whether a single row's data may have caused the error: class 22 (data exception), 23 (integrity constraint
+    /// violation), P0 (raised by a function), or a function's custom code, such as `PT409` or `45000`. Manual:
+    /// "PostgreSQL Error Codes".
     pub fn is_about_a_row(&self) -> bool {
         let is_own = |class: &str| class >= "A" && !["F0", "HV", "XX"].contains(&class);
         let class = self.sqlstate().and_then(|code| code.get(..2));
         class.is_some_and(|class| ["22", "23", "45"].contains(&class) || is_own(class))
     }
 
-    /// Class 42: a permission, a table or a column is missing.
+    /// Whether the error will persist on retry: class 42, such as a missing privilege, table or column.
     pub fn is_lasting(&self) -> bool {
         self.sqlstate().is_some_and(|code| code.starts_with("42"))
     }
@@ -143,10 +144,10 @@ impl Error {
     }
 }
 
-/// Values of a row by column number, counted from 0. The driver's own `get` panics on a NULL or an unexpected type.
-/// Tables of other programs may contain anything, so here an odd value only fails its statement.
+/// Reads a row's columns by zero-based index. The driver's `get` panics on a NULL or an unexpected type. Other
+/// programs' tables may contain anything, so these methods return an error instead.
 pub trait Fields {
-    /// Reads a column, or fails with [`Error::Value`], which names it.
+    /// Reads a column, or fails with an [`Error::Value`] that names the column.
     fn field<'a, T: FromSql<'a>>(&'a self, at: usize) -> Result<T, Error>;
 
     /// Reads a text, from a column of type `text` or `bytea`. Bytes that aren't UTF-8 become U+FFFD.
@@ -173,8 +174,9 @@ impl<'a> FromSql<'a> for LossyText {
     }
 }
 
-/// SQL for the first `bytes` bytes of a text that may have another encoding than this database, such as a statement of
-/// another database's session. Sent as text, it could make the server (SQL_ASCII) or the driver refuse the whole answer.
+/// SQL for the first `bytes` bytes of `text`, as `bytea`. Use it for text that may be in a different encoding, such as
+/// a query from another database. Sent as text, it could make the server (SQL_ASCII) or the driver reject the whole
+/// result.
 pub fn raw_text(text: &str, bytes: u32) -> String {
     format!(
         "substring(case getdatabaseencoding() when 'SQL_ASCII' then convert_to({text}, 'SQL_ASCII') else textsend({text}) end from 1 for {bytes})"
@@ -280,7 +282,7 @@ const HINTS: &[(&[&str], &str)] = &[
      that can only monitor (see `pgwake doctor`), or trust {0} with --trust {0} or `trust` in the configuration file", clean(.owner)
 )]
 pub struct UntrustedOwner {
-    /// Quoted and cleaned.
+    /// Relation name, quoted and sanitized for display.
     pub relation: String,
     /// Exact name of the role.
     pub owner: String,

@@ -7,7 +7,7 @@ use tokio::sync::Notify;
 
 use crate::model::Wake;
 
-/// Longest payload that a wake-up should have, in bytes. It's only a hint, because workers read the table.
+/// Longest recommended payload, in bytes. A payload is only a hint, because workers read the table.
 const LONGEST: usize = 128;
 
 /// Wake-ups that arrived since the last [`Inbox::take`], by channel.

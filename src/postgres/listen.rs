@@ -26,15 +26,15 @@ use crate::text::{channel_problem, clean, quote_ident};
 pub struct ListenConfig {
     /// Connection to the queue. The session itself connects to [`Conninfo::for_listening`].
     pub conninfo: Conninfo,
-    /// Exact names of 1 to 63 bytes. Without any, no session is opened and jobs are found by polling only.
+    /// Exact channel names, 1 to 63 bytes each. If empty, no session is opened and jobs are found by polling only.
     pub channels: Vec<String>,
     pub heartbeat: Duration,
     pub deadline: Duration,
 }
 
 impl ListenConfig {
-    /// Fails for a channel name that PostgreSQL would cut or refuse. With a heartbeat every 4 s and 4 s to answer, a dead
-    /// connection is found within 10 s.
+    /// Fails for a channel name that PostgreSQL would truncate or reject. With a heartbeat every 4 s and a 4 s
+    /// deadline, a dead connection is detected within 10 s.
     pub fn new(conninfo: Conninfo, mut channels: Vec<String>) -> Result<Self, String> {
         let mut once = BTreeSet::new();
         channels.retain(|c| once.insert(c.clone()));
@@ -54,9 +54,9 @@ pub enum ListenState {
         /// Number of this session, counted from 1.
         generation: u64,
         pid: i32,
-        /// End of the session before.
+        /// When the previous session ended.
         lost_at: Option<Instant>,
-        /// Time it took to listen, since `lost_at` or since the start.
+        /// Time taken to connect and start listening, measured from `lost_at` or from startup.
         phases: Phases,
     },
     Down(ErrorDetails),
@@ -72,11 +72,11 @@ pub struct Listener {
     task: tokio::task::JoinHandle<()>,
 }
 
-/// Time limit for the second session that checks for a pooler. A full pooler would let it wait.
+/// Time limit for opening the second session, which checks for a pooler. A full pooler would keep it waiting.
 const SECOND_SESSION_LIMIT: Duration = Duration::from_secs(2);
 
-/// After a session shorter than this, pause before reconnecting. Otherwise pgwake would reconnect without end if a
-/// proxy or a limit ends every session at once.
+/// After a session shorter than this, back off before reconnecting. Otherwise pgwake would reconnect in a tight loop if
+/// a proxy or a limit ends every session immediately.
 const SHORT_SESSION: Duration = Duration::from_millis(500);
 
 /// Wake-ups that are kept for a slow subscriber.
@@ -137,7 +137,7 @@ async fn run(
     let (mut backoff, mut short_sessions) = (Backoff::default(), Backoff::default());
     let mut since = Instant::now();
     let mut lost_at = None;
-    // only the first session, and one after a pooler was found, needs the slow check for poolers
+    // the slow pooler check is only needed for the first session, and after a pooler was detected
     let mut check_for_pooler = true;
     loop {
         if is_paused.wait_for(|paused| !*paused).await.is_err() {
@@ -163,8 +163,8 @@ async fn run(
                     lost = listen_until_lost(&config, &session, is_read_only, sink.as_ref(), &wakes) => lost,
                     _ = is_paused.wait_for(|paused| *paused) => (lost("closed while pgwake is stopped"), false),
                 };
-                // close it before changing the state: `Listener::pause` waits for the state, and then the program is
-                // suspended
+                // Close the session first: `Listener::pause` returns as soon as the state changes, and the process is
+                // then suspended.
                 session.close().await;
                 since = Instant::now();
                 lost_at = Some(since);
@@ -189,7 +189,7 @@ async fn run(
                     state.send_replace(ListenState::Down(loss.clone()));
                 }
                 sink.emit(Event::Listen(Listen::Retry { attempt, after_ms, loss }));
-                // after a stop, it reconnects at once
+                // `Listener::pause` cuts the backoff short, so that resuming reconnects immediately
                 let _ = timeout(pause, is_paused.wait_for(|paused| *paused)).await;
             }
         }
@@ -198,11 +198,11 @@ async fn run(
 
 enum Opened {
     Listening(Box<Session>, Phases),
-    /// No wake-ups can arrive, and why.
+    /// Wake-ups can't arrive, for the given reason.
     Deaf(String),
 }
 
-/// Connects, runs LISTEN, and checks in a later transaction that it lasts.
+/// Connects, runs LISTEN, and checks in a later transaction that the session is still listening.
 ///
 /// With `check_for_pooler`, a second session tests whether a pooler shares backends between clients. With few clients,
 /// such a pooler may assign the same backend for a long time, and LISTEN would seem to last.
@@ -214,7 +214,7 @@ async fn open_session(
 ) -> Result<Opened, Error> {
     let session = Session::connect(&config.conninfo, Purpose::Listen).await?;
     let connected_ms = millis(since.elapsed());
-    // if there's no room for a second session, the heartbeat will find the pooler
+    // if a second session can't be opened, the heartbeat will detect the pooler later
     let place = config.conninfo.for_listening();
     if (check_for_pooler || session.is_behind_pooler())
         && let Ok(Ok(other)) =
@@ -281,7 +281,7 @@ async fn find_listen_problem(
         .map(|c| format!("not listening on {}, so there is a pooler that isn't in session mode", clean(c))))
 }
 
-/// Forwards wake-ups until the session is lost. Returns the reason, and whether it was a pooler.
+/// Forwards wake-ups until the session is lost. Returns the error, and whether a pooler caused it.
 async fn listen_until_lost(
     config: &ListenConfig,
     session: &Session,

@@ -27,7 +27,7 @@ pub(crate) use session::{DEADLINE, Param};
 pub use session::{Purpose, Session};
 pub use trust::Used;
 
-/// The first major version that can replace a trigger in one step.
+/// Oldest supported major version: the first with CREATE OR REPLACE TRIGGER.
 pub(crate) const OLDEST_SERVER: u32 = 14;
 
 /// Random number that no other process has. Its seed comes from the operating system: a generator that is seeded by the

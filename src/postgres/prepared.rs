@@ -6,8 +6,8 @@
 //! on, the session prepares, runs and deallocates each statement in one transaction.
 //!
 //! A plan may be made for an empty table and run when the table has a million rows. These statements have only one good
-//! plan, with indexes and nested loops, so the session switches other plans off. JIT is off because it depends on cost
-//! estimates, which mean nothing then. Manual: "PREPARE", "Planner Method Configuration".
+//! plan, with indexes and nested loops, so the session disables other plan types. That makes cost estimates
+//! meaningless, so JIT, which depends on them, is off too. Manual: "PREPARE", "Planner Method Configuration".
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -100,9 +100,9 @@ impl TextRow {
 
 #[derive(Debug, Default)]
 pub(super) struct Prepared {
-    /// Name of each statement by its SQL.
+    /// Maps SQL text to the name of its prepared statement.
     names: Mutex<HashMap<String, String>>,
-    /// A pooler changes the backend, so prepared statements don't last.
+    /// Set once a pooler has switched backends, which loses prepared statements.
     is_pooled: AtomicBool,
     has_planner_settings: AtomicBool,
 }
@@ -150,7 +150,7 @@ impl Session {
                 self.prepare_and_run(&settings, "execute", sql, args).await
             }
             Err(e) => {
-                // a column has another type now, and the plan can never run again
+                // a column's type has changed, so the prepared statement can never run again
                 let is_stale = e.sqlstate() == Some(sqlstate::FEATURE_NOT_SUPPORTED);
                 if is_stale {
                     self.prepared.names.lock().remove(sql);
@@ -206,7 +206,7 @@ impl Session {
         let name = unique_name();
         let (prepare, execute) = (prepare(&name, sql, args), execute(command, &name, args));
         let message = format!("begin; {}{settings}{prepare}{execute}", self.settings.set_local());
-        // a failed transaction accepts nothing before its end, so COMMIT comes first
+        // an aborted transaction would reject DEALLOCATE, so COMMIT comes first
         let end = format!("commit; deallocate {name}");
         let (rows, ended) = join!(biased; self.query_simple(&message), self.query_simple(&end));
         let rows = rows?;

@@ -21,7 +21,7 @@ const DEADLINE: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct WakeUpTest {
-    /// Time until the wake-up arrived. `None` if it didn't, or if `shared`, because then none was sent.
+    /// Time until the test wake-up arrived. `None` if it never did. If `shared` is set, no wake-up was sent.
     pub took: Option<Duration>,
     /// A pooler shares one backend between the two sessions, so LISTEN doesn't last.
     pub shared: bool,
@@ -45,8 +45,8 @@ const DATABASE_IDENTITY: &str =
     "select current_database()::text, pg_is_in_recovery(), pg_postmaster_start_time(),
                             (select system_identifier from pg_control_system())";
 
-/// Describes where `listen` leads if that isn't the database of `work`. Wake-ups don't reach other databases or servers.
-/// If `work` is on a standby, `listen` may be on its primary, because a standby sends no wake-ups.
+/// Describes what `listen` is connected to, if it differs from `work`: wake-ups don't cross databases or servers. If
+/// `work` is on a standby, `listen` may be on its primary, because a standby sends no wake-ups.
 pub(super) async fn describe_difference(listen: &Session, work: &Session) -> Result<Option<String>, Error> {
     struct Identity {
         database: String,

@@ -44,14 +44,14 @@ pub struct Session {
     pub(super) client: Client,
     pub(super) prepared: Box<Prepared>,
     pub(super) settings: Box<SessionSettings>,
-    /// Only for a powerful role.
+    /// `Some` only if the session's role is powerful.
     pub(super) owner_check: Option<Box<OwnerCheck>>,
     pub(super) pid: i32,
     pub(super) inbox: Arc<Inbox>,
     place: String,
     ended: watch::Receiver<Option<ErrorDetails>>,
     lock_timeouts: AtomicU32,
-    /// By their SQL, after [`Session::plan_once`].
+    /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
     plans: Option<Mutex<HashMap<String, Statement>>>,
     /// Tells the task that reads the socket when the session is dropped.
     _on_drop: oneshot::Sender<()>,
@@ -61,12 +61,12 @@ impl Session {
     pub async fn connect(conninfo: &Conninfo, purpose: Purpose) -> Result<Self, Error> {
         let conninfo = if purpose == Purpose::Listen { conninfo.for_listening() } else { conninfo };
         let name = format!("{}/{}", conninfo.application_name, purpose.suffix());
-        // Boxed, because otherwise every future that connects would contain these 17 kB.
+        // Boxed, because this 17 kB future would otherwise be embedded in every caller's future.
         let (Started { client, stream }, place) = Box::pin(connect::open(conninfo, &name)).await?;
         let (set_ended, ended) = watch::channel(None);
         let (on_drop, dropped) = oneshot::channel();
         let inbox = Arc::new(Inbox::default());
-        // Behind a pooler, other sessions may get wake-ups that nobody takes.
+        // Only LISTEN sessions collect wake-ups. Behind a pooler, other sessions may get some but never drain them.
         let listening = (purpose == Purpose::Listen).then(|| inbox.clone());
         tokio::spawn(read_until_ended(stream, set_ended, listening, dropped));
         let mut session = Self {
@@ -89,7 +89,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Number of wake-ups on a channel, if nobody else takes them out of the inbox.
+    /// Number of wake-ups received on a channel since the inbox was last drained.
     pub fn count_wakeups(&self, channel: &str) -> u64 {
         self.inbox.count(channel)
     }
@@ -114,7 +114,7 @@ impl Session {
         let row = self.query_one(BACKEND_INFO, &[]).await?;
         self.pid = row.get(0);
         self.settings.shared = row.get(1);
-        // Built-in names come first, because trusted triggers use them without a schema.
+        // pg_catalog comes first, because trusted triggers use built-in names without schema-qualifying them.
         let own = row.field::<Option<String>>(2)?.filter(|path| !path.is_empty());
         let usual_path: Vec<String> = [Some("pg_catalog".to_owned()), own].into_iter().flatten().collect();
         let usual_path = quote_literal(&usual_path.join(", "));
@@ -123,10 +123,11 @@ impl Session {
         match purpose {
             Purpose::Stats if self.is_behind_pooler() => all.push(("transaction_read_only", "on")),
             Purpose::Stats => all.push(("default_transaction_read_only", "on")),
-            // A person waits for the answer, so report a locked row soon. The server cancels a statement before pgwake stops waiting
-            // for it (10 s).
+            // A person is waiting, so report a locked row quickly. The statement timeout is shorter than pgwake's own
+            // deadline (10 s), so the server cancels first.
             Purpose::Operator => all.extend([("lock_timeout", "'500ms'"), ("statement_timeout", "'8s'")]),
-            // Claims, results and reports of all queues share these sessions, so a locked table must not hold up the others.
+            // All queues share these sessions for claims, results and heartbeats, so one locked table must not hold up
+            // the other queues.
             Purpose::Work => all.push(("lock_timeout", "'500ms'")),
             // pruning isn't urgent: it gives way to locks, and a lost commit does no harm
             Purpose::Prune => all.extend([
@@ -150,7 +151,7 @@ impl Session {
         self.pid
     }
 
-    /// `host:port` of the server, with the IP address of the host name; cleaned.
+    /// The server's `host:port`, plus the IP address that the host name resolved to. Sanitized for display.
     pub fn place(&self) -> &str {
         &self.place
     }
@@ -160,7 +161,7 @@ impl Session {
         self.ended.clone()
     }
 
-    /// Doesn't keep the session open.
+    /// Waits for the session to end and returns the reason. The future doesn't keep the session open.
     pub fn wait_ended(&self) -> impl Future<Output = ErrorDetails> + use<> {
         let mut ended = self.ended.clone();
         async move {
@@ -169,13 +170,13 @@ impl Session {
         }
     }
 
-    /// Runs one statement without a prepared name, so that it works behind poolers. Fails if the server refuses it, the
-    /// session ends, or the deadline passes.
+    /// Runs one statement. It's unnamed (unless `plan_once` is in effect), so it works behind poolers. Fails if the
+    /// server refuses it, the session ends, or the deadline passes.
     pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
         let begin = self.approve(sql, &types).await?;
         let run = async {
-            // The plan comes first, because the statement must follow `begin` at once.
+            // Prepare first, because the statement must be pipelined directly after `begin`.
             let plan = self.plan(sql, params).await?;
             let rows = if self.is_behind_pooler() || !begin.is_empty() {
                 self.run_in_transaction(&begin, sql, plan.as_ref(), params).await
@@ -197,8 +198,8 @@ impl Session {
         timeout(DEADLINE, run).await.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e))
     }
 
-    /// Plans each statement only once from now on. That's for a session that runs the same few again and again. Behind a
-    /// pooler, nothing changes.
+    /// From now on, prepares each statement once and reuses its plan. Meant for sessions that repeat the same few
+    /// statements. Has no effect behind a pooler.
     pub async fn plan_once(&mut self) -> Result<(), Error> {
         if !self.is_behind_pooler() {
             self.set(&[("plan_cache_mode", "force_generic_plan")]).await?;
@@ -285,7 +286,7 @@ impl Session {
         self.lock_timeouts.load(Ordering::Relaxed)
     }
 
-    /// Converts a driver error. If it only says "closed", the result has the reason why the session ended.
+    /// Converts a driver error. A bare "connection closed" is replaced with the reason why the session ended.
     pub fn reason(&self, e: tokio_postgres::Error) -> Error {
         if e.code().is_some_and(|code| code.code() == sqlstate::LOCK_NOT_AVAILABLE) {
             self.lock_timeouts.fetch_add(1, Ordering::Relaxed);
@@ -309,7 +310,6 @@ fn connection_closed() -> ErrorDetails {
 
 /// Longest time that pgwake waits for a statement. Most limits on the server are shorter.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(10);
-/// A parameter and its type.
 pub(crate) type Param<'a> = (&'a (dyn ToSql + Sync), Type);
 const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 
@@ -323,7 +323,7 @@ async fn read_until_ended(
     tokio::pin!(read);
     let loss = tokio::select! {
         loss = &mut read => loss,
-        // the driver closes the socket after the last answer, which a frozen server never sends
+        // the driver closes the socket only after the last response, which a frozen server never sends
         _ = dropped => timeout(CLOSE_LIMIT, &mut read).await.unwrap_or(None),
     };
     let _ = ended.send(Some(loss.unwrap_or_else(connection_closed)));

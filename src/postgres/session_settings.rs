@@ -1,10 +1,11 @@
 //! Settings of a session, such as time limits, which must never reach other clients of a pooler.
 //!
-//! A pooler in transaction mode gives a backend to the next client with everything that SET has changed. An application's
-//! writes would then fail as read-only, and its reports would end after our statement_timeout. So a session first checks
-//! whether its backend is its own: it sends a start-up option that the server accepts, but poolers refuse or drop
-//! (PgBouncer: "unsupported startup parameter"). If the option didn't arrive, each statement runs between BEGIN with SET
-//! LOCAL and COMMIT. Manual: "SET", "Customized Options"; PgBouncer: "SQL feature map for pooling modes".
+//! A pooler in transaction mode hands a backend to the next client without undoing SET. That client's writes would then
+//! fail as read-only, and its long queries would hit our statement_timeout. To detect a pooler, each session sends a
+//! start-up option that PostgreSQL accepts but poolers refuse or drop (PgBouncer: "unsupported startup parameter"). If
+//! the option doesn't reach the server, pgwake wraps each statement in a transaction:
+//! `BEGIN; SET LOCAL …; <statement>; COMMIT`.
+//! Manual: "SET", "Customized Options"; PgBouncer: "SQL feature map for pooling modes".
 
 use std::time::Duration;
 
@@ -17,21 +18,21 @@ use super::{Param, Session};
 /// Start-up option that reaches the server only without a pooler.
 pub(super) const DIRECT_OPTION: &str = "-c pgwake.direct=on";
 
-/// Process id of the backend, whether [`DIRECT_OPTION`] is missing, and the role's own search_path. Every name has its
-/// schema, because that path may contain other people's functions and operators.
+/// Selects the backend's pid, whether [`DIRECT_OPTION`] is missing, and the role's default search_path. All names are
+/// schema-qualified, because this runs under that search_path, which may contain other users' functions and operators.
 pub(super) const BACKEND_INFO: &str = "\
 select pg_catalog.pg_backend_pid(),
        coalesce(pg_catalog.current_setting('pgwake.direct', true), '') operator(pg_catalog.<>) 'on',
        (select reset_val from pg_catalog.pg_settings where name operator(pg_catalog.=) 'search_path')";
 
-/// Switches idle_session_timeout off (server 14 and later). It would end our quiet sessions again and again (57P05).
+/// Disables idle_session_timeout (PostgreSQL 14 and later), which would keep disconnecting our idle sessions (57P05).
 pub(super) const DISABLE_IDLE_TIMEOUT: &str = "\
 case when pg_catalog.current_setting('idle_session_timeout', true) is not null
      then pg_catalog.set_config('idle_session_timeout', '0', false) end";
 
-/// Settings of every pgwake session. Nobody else can add to the schemas in this search_path. Otherwise another user's
-/// function or operator could match one of our calls better than the built-in one. No statement runs longer than 15 s;
-/// callers set shorter limits.
+/// Settings for every pgwake session. The search_path lists only schemas in which other users can't create objects, so
+/// they can't hijack our calls by overloading a built-in function or operator. The 15 s statement_timeout is a
+/// backstop; callers set shorter limits.
 pub(super) const SETTINGS: &[(&str, &str)] = &[
     ("search_path", "pg_catalog, pg_temp"),
     ("standard_conforming_strings", "on"),
@@ -51,7 +52,6 @@ pub(super) fn is_option_refused(sqlstate: Option<&str>, text: &str) -> bool {
     })
 }
 
-/// Settings of one session, and whether it shares its backend.
 #[derive(Debug, Default)]
 pub(super) struct SessionSettings {
     pub(super) shared: bool,

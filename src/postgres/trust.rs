@@ -54,11 +54,11 @@ const TRIGGERS: &str = "\
 array(select tgfoid from pg_trigger
       where tgrelid = any (array(select inhrelid from pg_inherits where inhparent = c.oid) || c.oid) order by 1)";
 
-/// Continues `asked(nr, is_written, class, id)`, the objects that pgwake is about to use. Finds all untrusted owners of each, one
-/// in a row. Code of others can be in the object itself, in what it needs (such as functions, operators, column types
-/// and the tables of a view), and in its parts (such as partitions, indexes, constraints and policies). Defaults, triggers and
-/// foreign keys only matter if the statement writes. Statements also convert column types from and to built-in ones, which
-/// runs the functions of casts. The owner of a schema can replace everything in it. Manual: "pg_depend".
+/// Query tail that follows the CTE `asked(nr, is_written, class, id)`, the objects pgwake is about to use. Returns a
+/// row per object and untrusted owner. Untrusted code can be in the object itself, its dependencies (functions,
+/// operators, column types, a view's tables, …) or its parts (partitions, indexes, constraints, policies, …). Defaults,
+/// triggers and foreign keys only matter for writes. Casts between column types and built-in types run functions, too.
+/// A schema's owner can replace everything in the schema. Manual: "pg_depend".
 ///
 /// For relations, it also returns the owner, the name, and whether an untrusted role could create a table of the same name if
 /// this one was dropped, or add a trigger or a foreign key.
@@ -114,7 +114,7 @@ left join pg_namespace n on n.oid = c.relnamespace";
 const DATABASE_IDENTITY: &str =
     "select system_identifier || '/' || current_database() from pg_control_system()";
 
-/// Part of the server's error if a relation isn't the one that was checked. After it, every statement is checked again.
+/// Text in a guard's error when a relation has changed since it was checked. That error invalidates all approvals.
 const CHANGED: &str = "the table was replaced, or its owner or triggers changed";
 
 /// Time after which everything is checked again. The guard doesn't notice a new partition, a new owner of a function, or
@@ -126,8 +126,8 @@ const CHECK_AGAIN_AFTER: Duration = Duration::from_secs(60);
 pub(super) struct OwnerCheck {
     trusted: TrustedOwners,
     approvals: Mutex<Approvals>,
-    /// Held while the server looks up objects. Meanwhile, others collect in [`Approvals::wanted`] and go together next time,
-    /// because planning the query takes the server longer than running it.
+    /// Held during a catalog lookup. Requests that arrive meanwhile collect in [`Approvals::wanted`] and are batched
+    /// into the next lookup, because planning that query takes longer than running it.
     turn: sync::Mutex<()>,
     database: sync::OnceCell<String>,
     /// Owners who were refused, each with one relation.
@@ -136,12 +136,12 @@ pub(super) struct OwnerCheck {
 
 #[derive(Debug, Default)]
 struct Approvals {
-    /// After that, everything must be checked again.
+    /// When all approvals expire and must be checked again.
     valid_until: Option<Instant>,
-    /// For each statement, SQL that runs before it in the same transaction. It returns no row. It fails if a name now leads to
-    /// another relation, or if the relation's owner or triggers changed. Empty if the statement reads only the catalog.
+    /// Each statement's guard: SQL that runs before it in the same transaction and returns no rows. It fails if a name
+    /// now resolves to another relation, or the relation's owner or triggers changed. Empty for catalog-only reads.
     guards: HashMap<String, String>,
-    /// By their row in `asked`, see [`OBJECTS`].
+    /// Cached lookups, keyed by the object's row in `asked` (see [`OBJECTS`]).
     objects: HashMap<String, Object>,
     wanted: BTreeSet<String>,
 }
@@ -156,14 +156,14 @@ impl Approvals {
 #[derive(Clone, Debug)]
 struct Object {
     untrusted_owners: Vec<String>,
-    /// Quoted; empty if it isn't a relation.
+    /// Quoted relation name. Empty if the object isn't a relation.
     relation: String,
-    /// See [`Approvals::guards`].
+    /// SQL that fails if the relation has changed since the lookup. See [`Approvals::guards`].
     guard: String,
 }
 
 impl Object {
-    /// From its rows of [`OBJECTS`].
+    /// Builds an object from its result rows of [`OBJECTS`].
     fn from_rows<'a>(rows: impl Iterator<Item = &'a TextRow> + Clone) -> Option<Self> {
         let first = rows.clone().next()?;
         let relation = first.cell(6).map(|_| name_of(first, 5));
@@ -175,14 +175,14 @@ impl Object {
     }
 }
 
-/// Something in the database that may run code of others when it's used. Names are quoted.
+/// A database object that may run other users' code when pgwake uses it. Names are quoted.
 #[derive(Clone, Copy, Debug)]
 pub enum Used<'a> {
     Read(&'a str),
     Written(&'a str),
-    /// To create and change tables in it, which also runs event triggers. It needn't exist yet.
+    /// A schema in which tables will be created or altered, which also fires event triggers. It needn't exist yet.
     Schema(&'a str),
-    /// With the types of its arguments.
+    /// A function name with its argument types.
     Function(&'a str),
 }
 
@@ -216,8 +216,8 @@ pub(super) fn guard_failure(message: &str) -> Option<String> {
 }
 
 impl Session {
-    /// Checks the owners of everything that a statement uses. Returns SQL to run before it, see [`Approvals::guards`]. An
-    /// ordinary role needs no check, and a known statement no second one. `types` are the types of the parameters.
+    /// Checks the owners of everything a statement uses, and returns the guard to run before it (see
+    /// [`Approvals::guards`]). Skips ordinary roles and already approved statements. `types` are the parameter types.
     pub(super) async fn approve(&self, sql: &str, types: &[&str]) -> Result<String, Error> {
         let Some(check) = &self.owner_check else { return Ok(String::new()) };
         {
@@ -239,7 +239,7 @@ impl Session {
         if locked.len() > 1000 {
             return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
         }
-        // by its number, because somebody may have given the name to another relation meanwhile
+        // look relations up by OID, because a name may refer to another relation by now
         let asked: Vec<String> = locked
             .iter()
             .map(|row| asked_row("pg_class", row.cell(0).unwrap_or_default(), row.is_true(1)))
@@ -249,11 +249,11 @@ impl Session {
             |objects: &[Object]| !names.iter().eq(objects.iter().map(|object| &object.relation));
         let mut objects = self.find_objects(check, &asked, false).await?;
         if is_renamed(&objects) {
-            // An earlier answer may have the old name.
+            // The cached lookup may still have the old name.
             objects = self.find_objects(check, &asked, true).await?;
         }
         if is_renamed(&objects) {
-            // It was renamed since the statement was parsed, and its name may lead elsewhere by now.
+            // A relation was renamed after the statement was parsed, so the old name may now refer to another relation.
             return Err(refusal(CHANGED));
         }
         // relations that the statement names come first, because an error shows the first one
@@ -266,22 +266,21 @@ impl Session {
         Ok(guard)
     }
 
-    /// Makes sure that everything is checked again.
     pub fn forget_approvals(&self) {
         if let Some(check) = &self.owner_check {
             check.approvals.lock().valid_until = Some(Instant::now());
         }
     }
 
-    /// Fails with [`Error::Untrusted`] if using this could run code of somebody who isn't trusted. It reads only the catalog,
-    /// so it works for a locked relation, too.
+    /// Fails with [`Error::Untrusted`] if using the object could run an untrusted owner's code. Reads only the catalog,
+    /// so it also works for a locked relation.
     pub async fn ensure_trusted(&self, used: Used<'_>) -> Result<(), Error> {
         let Some(check) = &self.owner_check else { return Ok(()) };
         self.ensure_owners_trusted(check, &self.find_object(check, used).await?, used.name()).await
     }
 
-    /// Owners whose code may run when this is used, other than superusers and our own roles. Those that a person has decided to
-    /// trust are included.
+    /// Owners whose code may run when the object is used, except superusers and our own roles. Includes owners that a
+    /// person has chosen to trust.
     pub async fn untrusted_owners(&self, used: Used<'_>) -> Result<Vec<String>, Error> {
         let Some(check) = &self.owner_check else { return Ok(Vec::new()) };
         Ok(self.find_object(check, used).await?.untrusted_owners)
@@ -291,8 +290,8 @@ impl Session {
         self.find_objects(check, &[used.as_row()], true).await?.pop().ok_or_else(|| refusal(CHANGED))
     }
 
-    /// Looks up these rows of `asked`, see [`OBJECTS`]. With `refresh`, also those that are known: a name may lead to something
-    /// else by now.
+    /// Looks up the objects for these rows of `asked` (see [`OBJECTS`]). `refresh` bypasses the cache, because a name
+    /// may refer to another object by now.
     async fn find_objects(
         &self,
         check: &OwnerCheck,
@@ -309,7 +308,7 @@ impl Session {
         let _turn = timeout(DEADLINE, check.turn.lock()).await.map_err(|_| Error::Deadline(DEADLINE))?;
         let wanted = {
             let mut approvals = check.approvals.lock();
-            // Somebody else has asked for them meanwhile.
+            // Another task may have looked up these rows while we waited for the lock.
             let is_answered = rows.iter().all(|row| !approvals.wanted.contains(row));
             if let Some(objects) = approvals.find(rows).filter(|_| is_answered) {
                 return Ok(objects);
@@ -320,7 +319,7 @@ impl Session {
             wanted
         };
         let found = match self.look_up(&wanted).await {
-            // They are too many for one query, or the mistake is in what others want.
+            // The batch was too large, or another task's row caused the error. Retry our own rows one by one.
             Err(e) if !e.is_session_lost() && wanted.len() > 1 => {
                 for row in rows {
                     let found = self.look_up(&BTreeSet::from([row.clone()])).await?;
@@ -366,7 +365,7 @@ impl Session {
             if trusted.remembered.contains(&untrusted.key()) {
                 continue;
             }
-            // The next attempt looks it up again, because it may have a new owner.
+            // Evict untrusted objects from the cache, so that the next attempt notices a new owner.
             check.approvals.lock().objects.retain(|_, object| object.untrusted_owners.is_empty());
             let mut refused = refused.lock();
             refused.entry(owner.to_owned()).or_insert_with(|| untrusted.clone());
@@ -399,7 +398,7 @@ fn asked_row(class: &str, id: &str, is_written: bool) -> String {
     format!("{is_written}, '{class}'::regclass::oid, {id}::oid")
 }
 
-/// From two columns of a row, the first with the schema.
+/// Qualified name from two adjacent columns: the schema at index `schema`, then the relation name.
 fn name_of(row: &TextRow, schema: usize) -> String {
     qualified(row.cell(schema).unwrap_or_default(), row.cell(schema + 1).unwrap_or_default())
 }
@@ -416,7 +415,7 @@ fn guard_of(row: &TextRow, relation: &str) -> String {
     let (may_change, is_written) = (row.is_true(7), row.is_true(3));
     let mut guard = String::new();
     if may_change {
-        // waits for anybody who is changing the relation, and then prevents that until the transaction ends
+        // locks the relation: waits for concurrent DDL, then blocks further DDL until the transaction ends
         let (lock, access) = (unique_name(), if is_written { "delete" } else { "select" });
         guard = format!("prepare {lock} as {access} from {relation}; deallocate {lock}; ");
     }

@@ -22,10 +22,10 @@ const MAX_TYPES: i64 = 500;
 pub(super) const PAYLOAD: u32 = 4096;
 /// Longest part of an error that is read, in characters.
 pub(super) const ERROR: u32 = 8193;
-/// Number of the newest releases among which those of a job are searched.
+/// A job's release history is looked up in this many of the newest rows of `pgwake.releases`.
 const RELEASES: i64 = 10_000;
 
-/// Jobs before another one are counted up to this number.
+/// Cap for counting the jobs ahead of a given job.
 const AHEAD: i64 = 10_000;
 
 /// The size of a partitioned table is the sum of its partitions. It has no statistics of its own.
@@ -152,7 +152,7 @@ impl Queue {
         }))
     }
 
-    /// Returns the id of a job if there's one, or else that of the first job of this type.
+    /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.
     pub async fn find_id(&self, session: &Session, wanted: &str) -> Result<Option<String>, Error> {
         match self.job(session, wanted, false).await {
             Ok(Some(_)) => return Ok(Some(wanted.to_owned())),
@@ -165,7 +165,7 @@ impl Queue {
         rows.first().map(|row| row.field(0)).transpose()
     }
 
-    /// Reads what a ready job waits for.
+    /// Finds out why a ready job is waiting: a lock on its row, or jobs ahead of it.
     pub async fn place_in_line(&self, session: &Session, job: &JobRow) -> Result<PlaceInLine, Error> {
         let sql = &self.inner.sql;
         let lockers =
@@ -217,7 +217,7 @@ impl Queue {
     }
 }
 
-/// A pattern for JSON with this field and value, in a payload of any type.
+/// A regular expression that finds this JSON field and value in a payload's text, whatever the column's type.
 fn payload_pattern(field: &str, value: &str) -> String {
     let quote = |text: &str| {
         let mut out = String::new();
@@ -251,7 +251,7 @@ fn job_row(r: &Row) -> Result<JobRow, Error> {
 fn times(r: &Row) -> Result<JobTimes, Error> {
     let spread = |at: usize| -> Result<Percentiles, Error> {
         let found: Option<Vec<Option<f64>>> = r.field(at)?;
-        // Clocks of two clients may differ, so a time can be negative.
+        // The clocks of two clients may differ, so a duration can be negative.
         let [p50, p95, p99] = [0, 1, 2].map(|i| found.as_ref()?.get(i)?.map(|ms| ms.max(0.0)));
         Ok(Percentiles { p50, p95, p99 })
     };

@@ -1,5 +1,5 @@
-//! Changes jobs for a person: release, retry, give up and run now. A job changes only if it's still as it was shown. The
-//! audit record and the wake-up are part of the same transaction.
+//! Manual actions on jobs: release, retry, give up and run now. An action applies only if the job hasn't changed since
+//! it was shown. The audit record and the wake-up are part of the same transaction.
 
 use tokio_postgres::types::Type;
 
@@ -35,10 +35,10 @@ pub struct Changed {
     pub wakeups: u64,
 }
 
-/// How jobs have ended since they were retried.
+/// Outcomes of retried jobs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outcomes {
-    /// Including those that wait for another attempt.
+    /// Jobs that failed again, including jobs now scheduled for another attempt.
     pub failed: u64,
     /// Jobs that are ready or running.
     pub waiting: u64,
@@ -63,7 +63,7 @@ impl Queue {
         &self.inner.sql.change[action as usize]
     }
 
-    /// Counts how jobs ended. Those that are done or no longer in the table are in no count.
+    /// Counts the outcomes of retried jobs. Jobs that are done or deleted aren't counted.
     pub async fn outcomes(&self, session: &Session, jobs: &[ShownJob]) -> Result<Outcomes, Error> {
         let ids: Vec<&str> = jobs.iter().map(|job| job.id.as_str()).collect();
         let sql = format!(
@@ -83,7 +83,7 @@ impl Queue {
         rows.first().map(read_shown_job).transpose()
     }
 
-    /// Finds the jobs for an action that match, among the first `limit` in its state. `true`: there are more than that.
+    /// Finds matching jobs among the first `limit` candidates for an action. The flag says whether there may be more.
     pub async fn matching(
         &self,
         session: &Session,
@@ -111,7 +111,7 @@ impl Queue {
         Ok((jobs, more))
     }
 
-    /// Changes those of the jobs that are still as shown. Skips locked rows, so that it never waits for a worker.
+    /// Changes the jobs that are still as they were shown. Skips locked rows, so it never waits for a worker.
     pub async fn change(
         &self,
         session: &Session,

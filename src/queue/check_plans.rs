@@ -1,4 +1,4 @@
-//! Checks every statement that pgwake would run on a queue, by its plan. EXPLAIN alone runs nothing.
+//! Checks the plans of the statements that pgwake would run on a queue. EXPLAIN without ANALYZE executes nothing.
 
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ const IDS: [&str; 4] =
 pub struct CheckedStatement {
     pub name: String,
     pub sql: String,
-    /// Whether the monitor runs it in every pass.
+    /// Whether the monitor runs this statement for every sample.
     pub pass: bool,
     pub flaw: Option<String>,
     pub trouble: Option<String>,
@@ -69,7 +69,7 @@ impl Queue {
     /// Explains all statements of the queue.
     ///
     /// # Errors
-    /// Only the loss of the session. A refused statement is reported in [`CheckedStatement::trouble`].
+    /// Fails only if the session is lost. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
         let mut out = Vec::new();
         for (name, sql) in self.statements() {
@@ -102,7 +102,7 @@ impl Queue {
                 params.iter().map(|(of, value)| (*of, if *value == "{id}" { id } else { value })).collect();
             match session.explain(AS_MONITOR, sql, &params).await {
                 Ok(plan) => return Ok(Some(plan)),
-                // The column has another type of id: try the next sample.
+                // The id column has a different type, so try the next sample.
                 Err(e) if e.is_about_a_row() => last = Some(e),
                 Err(e) => return Err(e),
             }

@@ -18,8 +18,8 @@ pub struct Job {
     pub queue: String,
     /// Id as text, whatever its type.
     pub id: String,
-    /// The same for every attempt and different for every job, so that receivers can apply a job only once. If the table has
-    /// no such key, it consists of the queue's name and the id, which may also exist in another database.
+    /// Unique per job and stable across attempts, so that receivers can apply a job only once. If the table has no such
+    /// column, the key is built from the queue's name and the id, and may not be unique across databases.
     pub idempotency_key: String,
     /// Identifies this claim, so that only its worker can finish the job.
     pub token: String,
@@ -32,7 +32,7 @@ pub struct Job {
     pub is_payload_missing: bool,
     /// Message key, if the table has one.
     pub key: Option<String>,
-    /// Number of this attempt from 1, if the table counts them.
+    /// Number of this attempt, starting at 1, if the table counts attempts.
     pub attempt: Option<i64>,
     /// Attempts allowed.
     pub max_attempts: Option<i64>,
@@ -59,7 +59,7 @@ pub struct Claim {
     /// Jobs that can't be claimed because the server rejects the change, for example by a constraint or a trigger. Later
     /// claims skip them for a while.
     pub refused: Vec<(String, ErrorDetails)>,
-    /// Time that the server worked on the statement, without network and commit.
+    /// Execution time on the server, excluding network and commit.
     pub took: Duration,
 }
 
@@ -73,10 +73,10 @@ pub struct ClaimRequest {
     /// Only jobs that became due at exactly these times, in seconds since 1970. Empty: at any time.
     pub due: Vec<f64>,
     pub which: JobFilter,
-    /// Leave out jobs whose lease expired, where the table has an index of the others. It's faster, and an old snapshot doesn't
-    /// slow it down.
+    /// Skip jobs with an expired lease, if waiting jobs have an index of their own. Such a claim is faster, and an old
+    /// snapshot doesn't slow it down.
     pub only_waiting: bool,
-    /// A new UUID, stored with each claimed job. If the answer gets lost, [`Queue::undo_claim`] finds the jobs by it.
+    /// A new UUID, stored with each claimed job so that [`Queue::undo_claim`] can find it if the response is lost.
     pub token: String,
 }
 
@@ -96,7 +96,7 @@ impl ClaimRequest {
     }
 }
 
-/// Jobs that a claim may take. It doesn't lock any others.
+/// Selects the jobs that a claim may take. The claim doesn't lock any other jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobFilter {
     /// Only these types; `None`: all.
@@ -153,7 +153,6 @@ impl Mark {
         time.timestamp_micros() as f64 / 1e6 - self.0
     }
 
-    /// The position this much earlier.
     #[must_use]
     pub fn earlier_by(self, slack: Duration) -> Self {
         Self(self.0 - slack.as_secs_f64())
@@ -175,7 +174,7 @@ pub enum Earliest {
     Nothing,
 }
 
-/// Longest pause between two parts of a payload. There's no limit for the whole, which depends on the network.
+/// Timeout between two chunks of a payload. The whole transfer has no limit, since it depends on the network's speed.
 const STANDSTILL: Duration = Duration::from_secs(30);
 
 impl Queue {
@@ -252,7 +251,7 @@ impl Queue {
                     super::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),
                 },
                 max_attempts: line.number(6),
-                // `None` for infinity and dates that the calendar can't represent
+                // `None` for infinity and dates outside chrono's range
                 expires: line
                     .number(7)
                     .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64)),
@@ -270,10 +269,10 @@ impl Queue {
         Ok(claim)
     }
 
-    /// The payload of a claimed job; `None` when the lease has moved.
+    /// Fetches the payload of a claimed job. `None` if the caller has lost the lease.
     ///
     /// # Errors
-    /// The server can't send it, or nothing came for 30 seconds.
+    /// Fails if the server can't send the payload, or if no data arrives for 30 seconds.
     pub async fn payload(&self, session: &Session, id: &str, token: &str) -> Result<Option<String>, Error> {
         let mut payload: Option<Vec<u8>> = None;
         let params: [Param<'_>; 2] = [(&id, Type::TEXT), (&token, Type::TEXT)];
@@ -289,7 +288,7 @@ impl Queue {
         text.map_err(|_| Error::Value("the payload isn't valid UTF-8".to_owned()))
     }
 
-    /// Finds out when a claim like this could next take a job, without locking it.
+    /// Finds out when a claim with these options could next take a job. Locks no rows.
     pub async fn earliest_of(
         &self,
         session: &Session,

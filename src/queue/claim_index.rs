@@ -1,10 +1,10 @@
-//! Finds out whether claims have the indexes that they need, by EXPLAIN without ANALYZE, which runs nothing.
+//! Checks whether claims have the indexes they need. Uses EXPLAIN without ANALYZE, which executes nothing.
 
 use super::Queue;
 use super::explain::walk;
 use crate::postgres::{Error, Session};
 
-/// Makes the planner use any index before it reads or sorts a table. Sessions of workers do the same.
+/// Makes the planner prefer any index to a sequential scan or a sort, as worker sessions do.
 const BY_ANY_INDEX: &[(&str, &str)] = &[
     ("enable_seqscan", "off"),
     ("enable_bitmapscan", "off"),
@@ -13,8 +13,8 @@ const BY_ANY_INDEX: &[(&str, &str)] = &[
 ];
 
 impl Queue {
-    /// Statements that add the missing indexes. Without them, each claim reads the whole table. The answer is the same for an
-    /// empty table and a full one.
+    /// Returns statements that create the missing indexes. Without those indexes, each claim reads the whole table. The
+    /// result doesn't depend on the table's size.
     pub async fn missing_claim_indexes(&self, session: &Session) -> Result<Vec<String>, Error> {
         let p = self.profile();
         let (rel, id) = (p.relation(), p.id());

@@ -11,13 +11,13 @@ use super::{Problem, Queue, QueueError};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
 
-/// Limit for the tables of one profile, because a library may create one for each queue.
+/// Maximum number of tables per profile. A library may create one table for each queue.
 const MAX_TABLES: i64 = 50;
-/// The same if one of them was chosen by name.
+/// Maximum number of tables to search when the user asked for one queue by name.
 const MAX_SEARCHED: i64 = 10_000;
 
-/// $1 numbers of the profiles, $2 patterns of their tables, $3 their schemas or the empty text, $4 their columns,
-/// separated by line feeds, $5 limits. A table fits a profile if it has all its columns.
+/// Arrays with one element per profile: $1 number, $2 table pattern, $3 schema or empty string, $4 newline-separated
+/// columns, $5 limit. A table matches only if it has all of the profile's columns.
 const FIND: &str = "\
 select f.nr, f.schema, f.name from (
   select p.nr, p.most, n.nspname::text as schema, c.relname::text as name,
@@ -33,8 +33,8 @@ select f.nr, f.schema, f.name from (
 ) f where f.place <= f.most
 order by f.nr, f.place";
 
-/// Queues that `pgwake migrate --queue NAME` created, and whether they're outboxes. A renamed table has no functions with its
-/// name, so it isn't one of them.
+/// Queues created by `pgwake migrate --queue NAME`, and whether each is an outbox. They're recognized by the claim
+/// function named after the table, so a renamed table isn't found.
 pub(super) const OWN: &str = "\
 select c.relname::text as name, p.proname like 'claim_messages_%' as is_outbox
 from pg_class c join pg_namespace n on n.oid = c.relnamespace and n.nspname = 'pgwake'
@@ -46,7 +46,7 @@ order by c.relname";
 /// profile opens every table of its kind.
 ///
 /// # Errors
-/// A profile that doesn't fit, or whose library isn't in this database.
+/// Fails if a profile doesn't match its table, or if its library isn't in this database.
 pub async fn open_all(session: &Session, profiles: &[Profile]) -> Result<Vec<Queue>, QueueError> {
     if profiles.is_empty() {
         return open_existing(session, all_builtin()).await;
@@ -77,7 +77,7 @@ async fn open_tables(session: &Session, profile: &Profile) -> Result<Vec<Queue>,
     open_each(session, tables).await.into_iter().collect()
 }
 
-/// All at the same time, because each answer may take long on its way.
+/// Opens the queues concurrently, because each round trip may be slow.
 async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<Result<Queue, QueueError>> {
     join_all(profiles.into_iter().map(|profile| Queue::open(session, profile))).await
 }
@@ -92,7 +92,7 @@ async fn open_existing(session: &Session, profiles: Vec<Profile>) -> Result<Vec<
     let chosen = libraries.iter().find_map(|p| p.only_queue.clone());
     let (found, tables) = join!(find_own(session, chosen.as_deref()), find_tables(session, &libraries));
     own.extend(found?);
-    // A plain table doesn't say which named queue a job is in, so it's skipped when one was chosen.
+    // Plain tables have no named queues, so skip them if the user asked for a queue by name.
     own.retain(|p| p.only_queue.is_none());
     let kind = |p: &Profile| (p.schema == "pgwake", !["jobs", "outbox"].contains(&p.table.as_str()));
     let kinds: Vec<(bool, bool)> = own.iter().map(kind).collect();
@@ -115,18 +115,18 @@ async fn open_existing(session: &Session, profiles: Vec<Profile>) -> Result<Vec<
         match opened {
             Ok(queue) => queues.push(queue),
             Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e.into()),
-            // This role may not read it, or the library has a version that the profile doesn't fit.
+            // This role may not read the table, or the profile doesn't match this version of the library.
             Err(e) => refused = refused.or(Some(e)),
         }
     }
     match refused {
-        // If other queues opened, the doctor reports this one.
+        // Fail only if no queue opened. Otherwise `pgwake doctor` reports the error.
         Some(e) if queues.is_empty() => Err(e),
         _ => Ok(queues),
     }
 }
 
-/// Profiles of the queues that people created with pgwake, or of the chosen one.
+/// Profiles of the user-defined queues in the `pgwake` schema, or only of the `chosen` queue.
 async fn find_own(session: &Session, chosen: Option<&str>) -> Result<Vec<Profile>, Error> {
     let sql = format!("{OWN} limit {MAX_TABLES}");
     let rows = session.query(&sql, &[]).await?;
@@ -143,8 +143,8 @@ async fn find_own(session: &Session, chosen: Option<&str>) -> Result<Vec<Profile
     Ok(found)
 }
 
-/// A profile for each table that exists, in the order of the given ones. Several tables of one profile get names of their
-/// own, such as `river:shop` and `river:mail`. A table belongs to the first profile that fits.
+/// Returns a filled-in profile for each matching table, in the order of `profiles`. If a profile matches several
+/// tables, each gets its own name, such as `river:shop` and `river:mail`. A table goes to the first matching profile.
 async fn find_tables(session: &Session, profiles: &[Profile]) -> Result<Vec<Profile>, Error> {
     if profiles.is_empty() {
         return Ok(Vec::new());

@@ -1,4 +1,4 @@
-//! Finds steps that read or sort too much in plans that EXPLAIN returned.
+//! Finds nodes in EXPLAIN plans that read or sort too many rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -82,8 +82,8 @@ pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>) -> Option<String
     found
 }
 
-/// Whether the cost is far too high for the rows that it returns. Then either the condition isn't on the first column of
-/// the index and is checked entry by entry, or a filter drops most of what the index returned.
+/// Whether a node costs far too much for the rows it returns. Either the condition isn't on the index's first column
+/// and is checked entry by entry, or a filter drops most of what the index returned.
 fn is_expensive(node: &Value) -> bool {
     let (Some(cost), Some(rows)) = (node["Total Cost"].as_f64(), node["Plan Rows"].as_f64()) else {
         return false;
@@ -104,7 +104,7 @@ mod tests {
             ("Seq Scan", json!({"Filter": "x"}), Some("whole of jobs (~1.0M rows)")),
             ("Seq Scan", json!({"Relation Name": "few"}), None),
             ("Index Scan", json!({"Filter": "(state = 'failed')"}), Some("whole index of jobs")),
-            // a partial index, of which every row is used
+            // a partial index whose rows all match
             ("Index Scan", json!({}), None),
             ("Index Scan", json!({"Filter": "x", "Index Cond": "y"}), None),
             // the condition isn't on the first column of the index

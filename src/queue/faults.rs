@@ -42,27 +42,27 @@ pub async fn terminate_session(session: &Session, pid: i32) -> Result<bool, Erro
 pub async fn listen_in_transaction(session: &Session, channel: &str) -> Result<(), Error> {
     session.batch("set idle_in_transaction_session_timeout = 0", DEADLINE).await?;
     // LISTEN takes effect at commit, so it needs its own transaction.
-    // Since PostgreSQL 19, only notifications on a listener's own channels wait for it.
+    // Since PostgreSQL 19, a listener holds back only notifications on its own channels.
     session.batch(&format!("listen {}; listen drill_ballast", quote_ident(channel)), DEADLINE).await?;
     session.batch("begin", DEADLINE).await
 }
 
-/// Lets a session wait or stay idle without a limit, also for a standby.
+/// Disables the session's timeouts, and makes its commits wait for a synchronous standby.
 const FOR_LONG: &str = "set statement_timeout = 0; set lock_timeout = 0; \
                         set idle_in_transaction_session_timeout = 0; set synchronous_commit = on";
 /// Longer than any demo.
 const ALL_NIGHT: Duration = Duration::from_secs(24 * 3600);
 
-/// Makes synchronous commits wait for a standby that doesn't exist, or ends that. Sessions with `synchronous_commit = local`
-/// never wait.
+/// Makes synchronous commits wait for a standby that doesn't exist. `wait = false` undoes this. Sessions with
+/// `synchronous_commit = local` never wait.
 pub async fn block_synchronous_commits(session: &Session, wait: bool) -> Result<(), Error> {
     let names = if wait { "= 'nobody'" } else { "to default" };
-    // Two batches, because ALTER SYSTEM isn't allowed in a transaction, which several statements in one batch are.
+    // Two batches, because a multi-statement batch is a transaction, and ALTER SYSTEM can't run inside one.
     session.batch(&format!("alter system set synchronous_standby_names {names}"), DEADLINE).await?;
     session.batch("select pg_reload_conf()", DEADLINE).await
 }
 
-/// Adds a job and wakes workers. While its commit waits, it has the lock that all notifying commits need.
+/// Adds a job and wakes workers. While the commit waits for a standby, it holds the NOTIFY commit lock.
 pub const COMMIT_JOB: &str = "select pgwake.enqueue('mail')";
 /// Reads the table of jobs and leaves the transaction open.
 pub const READ_JOBS: &str = "begin; set local lock_timeout = '5s'; select from pgwake.jobs limit 1";
@@ -79,7 +79,7 @@ pub async fn lock_ready(session: &Session) -> Result<usize, Error> {
     session.batch(FOR_LONG, DEADLINE).await?;
     let ready = "select from pgwake.jobs where status = 'ready'";
     let jobs = session.query(ready, &[]).await?.len();
-    // Only `batch` leaves a transaction open: a powerful role runs each query in one of its own.
+    // Only `batch` can leave a transaction open: for a powerful role, each `query` runs in its own transaction.
     let name = "set application_name = 'nightly-report'";
     session.batch(&format!("{name}; begin; {ready} for update"), DEADLINE).await?;
     Ok(jobs)
@@ -123,7 +123,7 @@ pub async fn begin_with_job(session: &Session, payload: &str, overdue: Duration)
     session.batch(&sql, DEADLINE).await
 }
 
-/// Moves all unfinished jobs out of the way by a day, or back.
+/// Postpones all unfinished jobs by a day. `back` undoes this.
 pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
     let (sign, is_there) = if back { ("-", ">") } else { ("+", "<") };
     let sql = format!(
@@ -161,7 +161,7 @@ pub async fn count_leased_by(session: &Session, holder: &str) -> Result<i64, Err
 /// Advisory lock for the gate. An arbitrary constant.
 const GATE: i64 = 0x7067_6761_7465;
 
-/// Stops every claim that found no job, just before it returns. It continues when this session opens the gate or ends.
+/// Blocks every claim that found no job just before it returns, until this session calls `open_gate` or ends.
 pub async fn shut_gate(session: &Session) -> Result<(), Error> {
     let sql = format!(
         "create function drill.gate() returns trigger language plpgsql as $$

@@ -1,5 +1,5 @@
-//! Ends, renews or puts off claimed jobs. Each statement checks the lease, so a job that was lost to another worker
-//! stays as it is and is reported as lost.
+//! Finishes, renews or defers claimed jobs. Each statement checks the lease, so a job that another worker has taken
+//! over is left unchanged and reported as lost.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -58,7 +58,7 @@ type Claims = [(String, String)];
 
 /// Longest error text that is stored, in characters.
 const MAX_ERROR: usize = 2000;
-/// For tables of other programs, whose column may be short.
+/// Fallback length for errors, because another program's table may have a short error column.
 const SHORT_ERROR: usize = 200;
 
 /// Longest wait for a locked row before it is skipped: too short to notice, and far below deadlock_timeout (1 s).
@@ -81,9 +81,9 @@ impl Queue {
         self.record_failures(session, &self.inner.sql.failed, failures).await
     }
 
-    /// Puts claims off: each job is ready again after its delay, with the reason stored as its last error. The attempt
-    /// doesn't count. Without a token column, worker and attempt number identify a claim, so the number can't be used again,
-    /// and the job gets one more attempt instead. If it has 32,000 already, it fails.
+    /// Defers jobs: each is ready again after its delay, with the reason stored as its last error. The attempt doesn't
+    /// count. Without a token column, worker and attempt number identify a claim, so the number can't be reused and
+    /// `max_attempts` is raised instead. If that limit has already reached 32,000, the job fails.
     pub async fn defer(&self, session: &Session, claims: &[Failure]) -> Result<Finished, Error> {
         self.record_failures(session, &self.inner.sql.defer, claims).await
     }
@@ -101,7 +101,7 @@ impl Queue {
         let delays: Vec<f64> = failures.iter().map(|f| f.delay.as_secs_f64()).collect();
         let more = [Arg::Texts(&errors), Arg::Floats(&delays)];
         match self.finish(session, (sql, &self.inner.sql.still), &claims, &more).await {
-            // The database's encoding lacks a character, or the column is short. Recording the end matters more than the error.
+            // The error doesn't fit the encoding or the column. Saving the result matters more than the exact text.
             Err(e) if matches!(e.sqlstate(), Some(sqlstate::UNTRANSLATABLE | sqlstate::TOO_LONG)) => {
                 let most = if e.sqlstate() == Some(sqlstate::TOO_LONG) { SHORT_ERROR } else { MAX_ERROR };
                 let plain = |text: &&str| {
@@ -116,7 +116,7 @@ impl Queue {
         }
     }
 
-    /// Gives claims back to the queue, due as before.
+    /// Gives claimed jobs back to the queue with their due times unchanged.
     pub async fn give_back(&self, session: &Session, claims: &[Giveback]) -> Result<Finished, Error> {
         let refunds: Vec<i32> = claims.iter().map(|c| i32::from(!c.started)).collect();
         let claims: Vec<_> = claims.iter().map(|c| (c.id.clone(), c.token.clone())).collect();
@@ -124,8 +124,8 @@ impl Queue {
         self.finish(session, (&sql.give_back, &sql.still), &claims, &[Arg::Ints(&refunds)]).await
     }
 
-    /// Renews leases. An expired lease isn't revived, because another worker may be claiming the job
-    /// at this moment: stop a lost job and never renew it again.
+    /// Renews leases. An expired lease isn't revived, because another worker may be claiming the job right now. The
+    /// caller must stop a lost job and never renew it again.
     pub async fn renew(
         &self,
         session: &Session,
@@ -185,8 +185,8 @@ impl Queue {
         self.sort_outcomes(session, still, claims, changed.collect()).await
     }
 
-    /// Sorts a batch by outcome. `changed` has the places of the changed jobs, counted from one, and whether they have
-    /// now failed for good. The other jobs are looked up again: either locked or lost.
+    /// Groups a batch by outcome. `changed` has each changed job's 1-based position, and whether the job has now failed
+    /// permanently. A second query finds out whether each remaining job is locked or lost.
     async fn sort_outcomes(
         &self,
         session: &Session,
@@ -222,7 +222,7 @@ pub(super) fn columns(claims: &Claims) -> (Vec<&str>, Vec<&str>) {
     claims.iter().map(|(id, token)| (id.as_str(), token.as_str())).unzip()
 }
 
-/// The claim at a place in the batch, counted from one.
+/// The claim at a 1-based position in the batch.
 fn claim_at(place: usize, claims: &Claims) -> Option<&(String, String)> {
     claims.get(place.checked_sub(1)?)
 }

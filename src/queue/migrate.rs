@@ -55,16 +55,16 @@ const HISTORY: &str = "create table if not exists pgwake.schema_history (
 /// Advisory lock that lets only one migration run at a time. An arbitrary constant.
 const LOCK: i64 = 0x7067_7761_6b65;
 
-/// The last migration that runs in one transaction with those before it. Later ones run one statement at a time, so that no
-/// table is locked for long. Blank lines separate their statements, and each statement can be repeated.
+/// Migrations up to this version run together in one transaction. Later ones run one statement at a time, so that no
+/// table is locked for long. Their statements are separated by blank lines and are idempotent.
 const LAST_GROUPED: i32 = 6;
 
-/// While a change waits for its lock, everybody who needs the table waits behind it. This is slightly longer than
-/// deadlock_timeout, after which the server cancels an autovacuum that is in the way.
+/// While DDL waits for its lock, every session that needs the table queues up behind it. This timeout is slightly
+/// longer than deadlock_timeout, after which the server cancels an autovacuum that is in the way.
 const LOCK_TIMEOUT: &str = "'1200ms'";
 /// Attempts to get a lock, over about ten minutes.
 const TRIES: u32 = 80;
-/// Marks the statements that build or drop an index beside the traffic.
+/// Identifies statements that build or drop an index without blocking writes.
 const CONCURRENTLY: &str = " concurrently ";
 /// Limit for a single statement. Building an index may take hours.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
@@ -104,8 +104,8 @@ pub fn migration_script() -> String {
     format!("set search_path = pg_catalog, pg_temp;\n{SCHEMA};\n{HISTORY};\n\n{all}reset search_path;\n")
 }
 
-/// Replaces characters that aren't ASCII. Only comments have them, but the server converts comments, too, and some
-/// encodings lack them.
+/// Replaces non-ASCII characters. They occur only in SQL comments, but the server converts comments to the database's
+/// encoding too, and that can fail.
 fn to_ascii(sql: &str) -> String {
     sql.replace('…', "...").chars().map(|c| if c.is_ascii() { c } else { '?' }).collect()
 }
@@ -122,7 +122,7 @@ pub async fn schema_version(session: &Session) -> Result<i64, Error> {
 
 /// Upgrades the schema to the newest version. After an error, the next call continues where this one stopped.
 pub async fn migrate(session: &Session) -> Result<Migrated, Error> {
-    // Neither the lock nor the settings would last.
+    // Behind a pooler, neither the advisory lock nor the session settings would persist.
     if session.is_behind_pooler() {
         return Err(Error::NotApplicable(
             "this connection goes through a pooler; connect to the server itself".to_owned(),
@@ -147,8 +147,8 @@ pub async fn migrate(session: &Session) -> Result<Migrated, Error> {
     outcome
 }
 
-/// Names the sessions that a migration on the session `pid` waits for: they have locked something, have an old snapshot, or
-/// migrate themselves.
+/// Names the sessions that block the migration running on backend `pid`. A blocker holds a lock, has an old snapshot,
+/// or is running another migration.
 pub async fn migration_blockers(session: &Session, pid: i32) -> Result<Vec<String>, Error> {
     let sql = "select pid, application_name from pg_stat_activity
                where pid not in ($1, pg_backend_pid()) and (pid = any ((select pg_blocking_pids($1))::int[]) or pid in (
@@ -161,7 +161,7 @@ pub async fn migration_blockers(session: &Session, pid: i32) -> Result<Vec<Strin
     rows.iter().map(name).collect()
 }
 
-/// Creates a queue of your own: like `jobs`, or like `outbox`. One that exists stays as it is.
+/// Creates a user-defined queue modelled on `jobs` or `outbox`. An existing queue is left unchanged.
 pub async fn create_queue(session: &Session, name: &str, like_outbox: bool) -> Result<(), Error> {
     let params: [Param<'_>; 2] = [(&name, Type::TEXT), (&like_outbox, Type::BOOL)];
     session.query("select pgwake.create_queue($1, $2)", &params).await.map(drop)
@@ -169,13 +169,13 @@ pub async fn create_queue(session: &Session, name: &str, like_outbox: bool) -> R
 
 async fn run(session: &Session) -> Result<Migrated, Error> {
     session.ensure_trusted(Used::Schema("pgwake")).await?;
-    // Even if it exists, the server refuses this to a role that may not create schemas.
+    // CREATE SCHEMA IF NOT EXISTS needs the CREATE privilege even if the schema exists, so check first.
     let exists = session.query_one("select to_regnamespace('pgwake') is not null", &[]).await?;
     if !exists.field::<bool>(0)? {
         session.batch(SCHEMA, DEADLINE).await?;
     }
     session.batch(HISTORY, DEADLINE).await?;
-    // also finds a schema that somebody else has just created
+    // This also catches a schema that another role created since the first trust check.
     session.ensure_trusted(Used::Written("pgwake.schema_history")).await?;
     let at = schema_version(session).await?;
     if at > newest_version() {
@@ -200,7 +200,7 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
             }
         }
         if i64::from(migration.version) == newest_version() {
-            // Queues of your own get the new functions, too.
+            // User-defined queues get the new functions, too.
             session.batch("select pgwake.renew_queues()", LONGEST).await?;
         }
         session.batch(&migration.record(), DEADLINE).await?;
@@ -209,7 +209,7 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
     Ok(Migrated { applied, version: schema_version(session).await? })
 }
 
-/// Repeats a statement for the queues of your own that are like its table.
+/// Repeats a statement on `jobs` or `outbox` for each user-defined queue modelled on that table.
 async fn run_for_own_queues(session: &Session, statement: &str) -> Result<(), Error> {
     for row in session.query(OWN, &[]).await? {
         let (name, is_outbox): (String, bool) = (row.field(0)?, row.field(1)?);
@@ -250,7 +250,7 @@ async fn run_alone(session: &Session, statement: &str) -> Result<(), Error> {
 mod tests {
     use super::*;
 
-    /// One for each file. They are in the databases of people who use pgwake: add new ones, but never change one.
+    /// One checksum per migration file. Users' databases store these, so add new ones but never change existing ones.
     const CHECKSUMS: &[u64] = &[
         6_221_691_699_526_641_334,
         10_619_843_236_180_839_127,

@@ -1,4 +1,4 @@
-//! Finds the figures that would need a missing index, so that the monitor doesn't ask for them.
+//! Finds the figures that would need a missing index, so that the monitor doesn't query them.
 //!
 //! A LIMIT doesn't limit how much is read: without an index, finding a few rare rows means reading the whole table. So the
 //! monitor's statements on another library's tables go through EXPLAIN first, which runs nothing.
@@ -12,12 +12,12 @@ use super::profile::Library;
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 
-/// Limit in the statements to explain, as for a capped count.
+/// The LIMIT value used for EXPLAIN. It matches the limit of a capped count.
 const LIMIT: &str = "10001";
 
 text_enum! {
     key:
-    /// A part of the screen whose statement may lack an index, with its key in a profile's `[index]`.
+    /// A figure whose statement may lack an index. `key()` returns its key in a profile's `[index]` section.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum Part {
         Ready = "ready",
@@ -35,10 +35,10 @@ text_enum! {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MissingFigures {
-    /// The library's table doesn't show this state.
+    /// Figures for states that the library's table doesn't record, each with the reason.
     unknown: BTreeMap<Part, String>,
     unindexed: BTreeMap<Part, String>,
-    /// The table was locked, so it's unknown what lacks an index.
+    /// Whether the index check was skipped because the table was locked or EXPLAIN timed out.
     is_unchecked: bool,
 }
 
@@ -77,7 +77,7 @@ fn without_repeats(figures: &BTreeMap<Part, String>) -> impl Iterator<Item = (Pa
     each.map(|(figure, why)| (*figure, why.as_str()))
 }
 
-/// The figures of a state, its count first.
+/// The figures for a state. The job count comes first.
 pub(super) fn figures_of(state: JobState) -> &'static [Part] {
     match state {
         JobState::Ready => &[Part::Ready, Part::Oldest, Part::ReadyOrder],

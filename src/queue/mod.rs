@@ -62,14 +62,14 @@ use profile::{Library, Profile};
 /// SQL that creates one role for watching queues and one for acting on them, each with as few rights as possible.
 pub const ROLES: &str = include_str!("roles.sql");
 
-/// The parameters that a statement uses. It needs fewer without an audit table.
+/// Drops the trailing parameters that `sql` doesn't use, for example when there is no audit table.
 fn used_params<'a, 'b>(sql: &str, params: &'a [Param<'b>]) -> &'a [Param<'b>] {
     let used = (1..=params.len()).rev().find(|n| sql.contains(&format!("${n}"))).unwrap_or(0);
     &params[..used]
 }
 
-/// An id as lists show it. If characters had to be removed, it's marked, because the rest may be the id of another job.
-/// Actions find no job by a marked id; commands accept the exact one.
+/// Formats an id for lists. If cleaning changed the id, it's marked as inexact, because it could now equal another
+/// job's id. A marked id matches no job in an action, but commands still accept the exact id.
 fn shown_id(id: &str) -> String {
     let shown = clean(id);
     if shown == id { shown } else { format!("{shown} (inexact)") }
@@ -82,19 +82,19 @@ pub struct Queue {
     read_from: ReadFrom,
 }
 
-/// Where the monitor's statements begin in the order of due times. An old snapshot can leave a million dead index entries
+/// The due times at which the monitor's index scans start. An old snapshot can leave a million dead index entries
 /// before the first job.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ReadFrom {
     pub ready: Mark,
-    /// In the order in which leases end.
+    /// The lease expiry at which scans of running jobs start.
     pub leases: Mark,
 }
 
 #[derive(Debug)]
 struct Inner {
     profile: Profile,
-    /// The table in SQL, also if the profile is a plain one.
+    /// The table described in SQL. For a plain profile, it's derived from the column names.
     library: Library,
     sql: sql::Statements,
     scratch: bool,
@@ -121,7 +121,7 @@ impl Queue {
         &self.inner.profile
     }
 
-    /// The same queue, without the jobs before these marks in figures. Other libraries' tables are always read from the start.
+    /// A copy of this queue whose figures skip jobs before the given marks. Other libraries' tables ignore the marks.
     #[must_use]
     pub fn reading_from(&self, read_from: ReadFrom) -> Self {
         let read_from = if self.profile().library.is_some() { ReadFrom::default() } else { read_from };
@@ -157,7 +157,7 @@ impl Queue {
         self.inner.library.job.key.is_some()
     }
 
-    /// Whether practice handlers may mark its jobs as done without doing them.
+    /// Whether practice handlers may mark this queue's jobs as done without running them.
     pub fn is_scratch(&self) -> bool {
         self.inner.scratch
     }

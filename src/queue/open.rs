@@ -46,8 +46,8 @@ impl Problem {
     }
 }
 
-/// Types are named without their length, for casts. `format_type(…, -1)` calls `character` `bpchar`, because a cast to
-/// `character` would keep only one character.
+/// Type names have no length modifier, because they're used in casts. `format_type(…, -1)` returns `bpchar` for
+/// `character`, which matters because a cast to `character` would truncate to one character.
 const CATALOG: &str = "\
 select current_database()::text, current_user::text, n.oid is not null, c.oid is not null,
        coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select'), false),
@@ -62,8 +62,7 @@ from (select 1) one
 left join pg_namespace n on n.nspname = $1
 left join pg_class c on c.relnamespace = n.oid and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
 
-/// Tables in the schema `pgwake` that this role may use: those of the audit if it may insert, the scratch marks if it may
-/// read.
+/// Tables in the `pgwake` schema that this role may use. The audit tables need INSERT, and `scratch` needs SELECT.
 const EXTRAS: &str = "\
 select c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
@@ -73,7 +72,7 @@ where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
 struct Table {
     columns: Vec<String>,
     types: Vec<String>,
-    /// A kind of relation in `pg_class`. A table with children counts as partitioned.
+    /// `pg_class.relkind`. A table with inheritance children counts as partitioned.
     kind: String,
     may_write: bool,
     may_delete: bool,
@@ -173,7 +172,7 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
     row.get(0)
 }
 
-/// Rights and marks in the tables that accompany queues in the schema `pgwake`.
+/// Which audit tables this role may write to, and whether the queue is marked as scratch.
 struct Extras {
     audit: bool,
     audit_actions: bool,
@@ -207,7 +206,7 @@ impl Queue {
     pub async fn open(session: &Session, mut profile: Profile) -> Result<Self, QueueError> {
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
-        // Together, because each answer may take long on its way.
+        // Run these concurrently, because each round trip may be slow.
         let (trusted, extras, pauses, sequence) = join!(
             session.ensure_trusted(Used::Read(&relation)),
             Extras::find(session, &profile),
@@ -233,7 +232,7 @@ impl Queue {
                 (builder.statements(&missing), *library)
             }
         };
-        // A claim needs the place of a row, which a view doesn't have. And a rule or a join decides what an update does.
+        // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.
         let is_view = table.kind == "v";
         let inner = Inner {
             profile,
@@ -252,20 +251,20 @@ impl Queue {
     }
 }
 
-/// Limit for the channels of one queue.
+/// Maximum number of channels per queue.
 const CHANNELS: usize = 64;
 
-/// The channels that a profile's query returns: the first, and the others.
+/// Runs a profile's channel query. Returns the main channel and any additional ones.
 async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {
     let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS}");
     let rows = match session.query(&sql, &[]).await {
         Err(e) if e.is_session_lost() => return Err(e),
-        // Another version of the library keeps them elsewhere. Everything else can still be shown.
+        // Another version of the library may store its channels elsewhere. The queue can be shown without them.
         Err(_) => return Ok((None, Vec::new())),
         Ok(rows) => rows,
     };
     let names = rows.iter().map(|row| row.text(0)).collect::<Result<Vec<_>, _>>().unwrap_or_default();
-    // Nobody can notify a channel that can't be listened to.
+    // A name that is invalid for LISTEN is also invalid for NOTIFY, so dropping it loses no wake-ups.
     let mut names = names.into_iter().flatten().filter(|name| channel_problem(name).is_none());
     Ok((names.next(), names.collect()))
 }

@@ -17,7 +17,7 @@ pub struct Claimable {
     pub oldest: Option<f64>,
 }
 
-/// Statements for the pauses of a queue. `None`: it can't be paused, or this role may not read that.
+/// The statements that list, pause and resume. `None` if the queue has no trusted pause table that this role may read.
 pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<PausesSql> {
     let queue = quote_literal(&profile.table);
     let sql = match &profile.library {
@@ -44,12 +44,12 @@ pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<
 }
 
 impl Queue {
-    /// The table of the pauses, if the queue can be paused.
+    /// The table that stores pauses, if the queue can be paused.
     pub fn pauses_table(&self) -> Option<&str> {
         self.inner.pauses.as_ref().map(|sql| sql.table.as_str())
     }
 
-    /// Whether the library pauses its queues by name, and no single types.
+    /// Whether pauses apply to a library's named queues rather than to individual job types.
     pub fn pauses_named_queues(&self) -> bool {
         self.profile().library.is_some()
     }
@@ -62,7 +62,7 @@ impl Queue {
         self.read_pauses(session).await?.iter().map(pause).collect()
     }
 
-    /// The paused types as they are in the table. Empty: the whole queue.
+    /// The paused job types as stored, not cleaned. An empty string stands for the whole queue.
     pub async fn paused_types(&self, session: &Session) -> Result<Vec<String>, Error> {
         self.read_pauses(session).await?.iter().map(|r| r.field(0)).collect()
     }
@@ -79,7 +79,7 @@ impl Queue {
         session.query(&sql, &[]).await
     }
 
-    /// Pauses or resumes a type, or everything if it's empty. Returns whether that changed anything.
+    /// Pauses a type, or resumes it if `by` is `None`. An empty type means all types. Returns whether anything changed.
     pub async fn set_paused(
         &self,
         session: &Session,
@@ -92,7 +92,7 @@ impl Queue {
         Ok(!session.query(sql, used_params(sql, &params)).await?.is_empty())
     }
 
-    /// Counts at most `cap` jobs.
+    /// Counts the ready jobs that aren't paused, up to `cap`.
     pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
         let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
         let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;

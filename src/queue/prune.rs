@@ -8,10 +8,10 @@ use crate::postgres::{Arg, Error, Session};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Pruned {
-    /// Rows of the page. If there are fewer than requested, the table ends here.
+    /// Number of rows in the page. Fewer than requested means that the end of the table was reached.
     pub rows: usize,
     pub gone: u64,
-    /// Whether a job of the page is old enough to have been done that long ago.
+    /// Whether any job in the page was created before the retention cutoff.
     pub early: bool,
     /// The last id of the page. The next page starts after it.
     pub last: Option<String>,
@@ -20,13 +20,13 @@ pub struct Pruned {
 }
 
 impl Queue {
-    /// Why the queue can't keep finished jobs for a limited time.
+    /// Why a retention period can't be applied to this queue. `None` if it can.
     pub fn retention_problem(&self) -> Option<&'static str> {
         let Profile { columns, states: s, .. } = self.profile();
         if columns.finished_at.is_none() && columns.done_at.is_none() {
             Some("its profile names no finished_at and no done_at")
         } else if columns.created_at.is_none() {
-            // The search for old jobs couldn't stop at newer ones.
+            // Without it, the scan for old jobs wouldn't know where to stop.
             Some("its profile names no created_at")
         } else if s.done.is_empty() || [&s.ready, &s.running, &s.failed].contains(&&s.done) {
             Some("its profile gives the state done no value of its own")
@@ -39,13 +39,13 @@ impl Queue {
         self.inner.may_delete
     }
 
-    /// Whether later jobs have larger ids, so that only newer rows follow a new one. Random ids don't.
+    /// Whether ids come from a sequence, so that id order is creation order. That isn't true of random ids.
     pub fn ids_grow(&self) -> bool {
         self.inner.sequence.is_some()
     }
 
-    /// Reads the next `limit` rows by id after `after`, and deletes those that were done longer ago than `keep`. Skips locked
-    /// rows, and locks only rows that it deletes.
+    /// Reads the next `limit` rows in id order, starting after the id `after`, and deletes the jobs that have been done
+    /// for longer than `keep`. Skips locked rows, and locks only rows that it deletes.
     pub async fn prune(
         &self,
         session: &Session,

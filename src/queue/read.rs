@@ -10,16 +10,16 @@ use super::{Queue, ReadFrom, shown_id, used_params};
 use crate::model::Lease;
 use crate::postgres::{Error, Fields, Param, Session};
 
-/// Jobs per state: a number, and whether there are more than that. `None`: no index fits, see [`Queue::missing_figures`].
+/// Jobs per state: the count, and whether it was capped. `None` if unavailable, see [`Queue::missing_figures`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CappedCounts {
     pub ready: Option<(u64, bool)>,
     pub scheduled: Option<(u64, bool)>,
-    /// Including those with an expired lease.
+    /// Includes jobs whose lease has expired.
     pub running: Option<(u64, bool)>,
     pub expired: Option<(u64, bool)>,
     pub failed: Option<(u64, bool)>,
-    /// Time that the server worked on the statement.
+    /// Execution time on the server.
     pub took: Duration,
 }
 
@@ -73,8 +73,8 @@ impl Queue {
         rows.iter().map(lease).collect()
     }
 
-    /// A number that grows with each new job: the last value of the sequence behind the id or, for another library's table
-    /// without a sequence, the inserted rows by the statistics. `None`: no job was ever added.
+    /// A number that grows with each new job: the last value of the id's sequence. For another library's table without
+    /// a sequence, it's the insert count from the server's statistics. `None`: no job was ever added.
     pub async fn arrived(&self, session: &Session) -> Result<Option<i64>, Error> {
         let (sql, name) = match &self.inner.sequence {
             Some(sequence) => ("select pg_sequence_last_value($1::text::regclass)", sequence.clone()),

@@ -12,7 +12,7 @@ use crate::postgres::{Arg, Error, Session};
 /// Time after which a skipped job is tried again, because somebody may have fixed it.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 const MAX_SKIPPED: usize = 1000;
-/// After this many refused jobs in a row, the cause is the table and not single jobs.
+/// If this many jobs in a row are refused, the problem is the table rather than individual jobs.
 const MAX_TRIED: usize = 100;
 
 #[derive(Debug, Default)]
@@ -40,12 +40,12 @@ impl Queue {
         self.inner.refused.ids().len()
     }
 
-    /// Claims jobs one at a time after a claim of several was refused because of one of them. `pick` finds the ids, and `args`
-    /// are those of the claim.
+    /// Claims jobs one at a time after a bad row made a batch claim fail. `pick` selects the candidate ids, and `args`
+    /// are the batch claim's arguments.
     ///
     /// # Errors
-    /// `refused`, the error of the first claim, if the server refuses [`MAX_TRIED`] jobs in a row. Then no job is skipped
-    /// later.
+    /// Returns `refused`, the batch claim's error, if the server refuses [`MAX_TRIED`] jobs in a row. In that case no
+    /// job is added to the skip list.
     pub(super) async fn claim_singly(
         &self,
         session: &Session,

@@ -1,4 +1,4 @@
-//! Scratch queues: only on them may practice handlers mark jobs as done without doing them.
+//! Scratch queues are the only queues where practice handlers may mark jobs as done without running them.
 
 use tokio_postgres::types::Type;
 

@@ -20,7 +20,7 @@ pub(super) use library::LibraryBuilder;
 /// Facts from the catalog that decide how statements are written.
 #[derive(Clone, Debug)]
 pub(super) struct Types {
-    /// Type of the id column; the next four likewise.
+    /// SQL type of the id column. The next four fields are column types too.
     pub id: String,
     pub status: String,
     pub job_type: String,
@@ -39,7 +39,7 @@ pub(super) struct Types {
 /// Defines [`Statements`]: first those that `pgwake profile check` shows, then internal ones.
 macro_rules! statements {
     ($($shown:ident)*; $($internal:ident)*) => {
-        /// Statements by purpose. An empty one isn't available for this queue. Parameters are documented where it's built.
+        /// A queue's statements. An empty string means unavailable. The builder methods document the parameters.
         #[derive(Clone, Debug, Default)]
         pub(super) struct Statements {
             $(pub $shown: String,)*
@@ -82,7 +82,7 @@ statements! {
 }
 
 impl Statements {
-    /// All statements for a plain table, and its description in SQL, as profiles of other libraries have it.
+    /// Builds all statements for a plain table, and a `Library` that describes the table in SQL.
     pub(super) fn for_plain(p: &Profile, types: &Types) -> (Self, Library) {
         let b = Builder { p, types };
         let l = b.as_library();
@@ -133,13 +133,12 @@ impl Statements {
 }
 
 /// Condition that restores the role's own search_path until the end of the transaction, because the table's triggers
-/// may need it. Statements are parsed under a path to which nobody else can add. A writing statement has its changes in
-/// a WITH list, which the server runs only after it has checked this condition. Manual: "Data-Modifying Statements in
-/// WITH".
+/// may need it. Statements are parsed under a search_path in which nobody else can create objects. Writes go in CTEs,
+/// which the server runs only after evaluating this condition. Manual: "Data-Modifying Statements in WITH".
 pub(super) const USUAL_PATH: &str =
     "(select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null";
 
-/// Limit to which allowed attempts can grow. A smallint can't hold many more.
+/// Upper bound for raising `max_attempts`, just below the maximum of a smallint.
 const MAX_ATTEMPTS: i64 = 32_000;
 /// Longest name or type that is read, in characters.
 pub(super) const NAME: u32 = 512;
@@ -172,8 +171,8 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    /// Like [`USUAL_PATH`], but only if an update or a delete runs a trigger that may need it. Under another path, the server
-    /// would plan the statement again each time.
+    /// Like [`USUAL_PATH`], but switches the search_path only if an update or delete may fire a trigger that needs it.
+    /// Switching makes the server replan the statement on every execution.
     fn usual_path_for_triggers(&self) -> String {
         format!(
             "(select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c\n    \
@@ -197,7 +196,7 @@ impl Builder<'_> {
         column.map_or_else(|| format!("null::{cast}"), |c| format!("{}::{cast}", self.p.t(c)))
     }
 
-    /// A column to be sent as text. The simple protocol does that with whole numbers anyway, so a cast would only cost time.
+    /// A column as text. Integers skip the cast to save time, because the simple protocol sends them as text anyway.
     fn sent(&self, column: Option<&String>) -> String {
         match column {
             Some(c) if self.types.integers.contains(c) => self.p.t(c),
@@ -205,7 +204,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The physical place of a row, as `at`, and in a partitioned table its partition, as `part`.
+    /// Selects a row's ctid as `at` and, in a partitioned table, its tableoid as `part`.
     fn place(&self) -> &'static str {
         if self.types.is_partitioned { "t.ctid as at, t.tableoid as part" } else { "t.ctid as at" }
     }

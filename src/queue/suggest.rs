@@ -29,7 +29,7 @@ pub struct Suggestion {
 
 const VALUES: i64 = 20;
 
-/// $1 the table's name, written as in SQL. Sessions don't look into the schema public by themselves.
+/// $1 the table's name in SQL syntax. `public` is tried explicitly, because it isn't on the session's search_path.
 const TABLE: &str = "\
 select c.oid::int8, n.nspname::text, c.relname::text,
        (select a.attname::text from pg_index i join pg_attribute a on a.attrelid = i.indrelid and a.attnum = i.indkey[0]
@@ -37,7 +37,7 @@ select c.oid::int8, n.nspname::text, c.relname::text,
 from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.oid = coalesce(to_regclass($1), case when strpos($1, '.') = 0 then to_regclass('public.' || $1) end) and c.relkind in ('r', 'p', 'f', 'v')";
 
-/// Known values are an enum's labels, the literals in a CHECK of the column alone, or the statistics' common values.
+/// Known values are an enum's labels, the literals in a single-column CHECK, or the most common values in `pg_stats`.
 const COLUMNS: &str = "\
 select a.attname::text, not a.attnotnull,
        case when t.typtype = 'e' then array(select e.enumlabel::text from pg_enum e where e.enumtypid = t.oid order by e.enumsortorder limit $2)
@@ -76,7 +76,7 @@ pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<Ta
     let status =
         shape.find_column(STATUS).filter(|s| !shape.values.iter().any(|(c, _)| c == s)).map(str::to_owned);
     if let Some(status) = status {
-        // A small table has no statistics yet, and a new one no rows.
+        // Sample the rows and read the column default: a small table has no statistics yet, and a new one has no rows.
         let relation = qualified(&shape.schema, &shape.table);
         session.ensure_trusted(Used::Read(&relation)).await?;
         let column = quote_ident(&status);
@@ -93,7 +93,7 @@ pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<Ta
     Ok(Some(shape))
 }
 
-/// Adds the states that no job of a new table has reached yet, if the known ones are among the usual words.
+/// If all known states belong to one common naming scheme, adds the rest, which a new table may not contain yet.
 fn add_usual_states(known: Vec<String>) -> Vec<String> {
     const USUAL: [&str; 2] = ["ready running done failed", "pending processing sent failed"];
     let sets = USUAL.iter().flat_map(|words| [(*words).to_owned(), words.to_uppercase()]);

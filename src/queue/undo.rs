@@ -1,4 +1,4 @@
-//! Gives back the jobs of a claim whose answer got lost.
+//! Gives back the jobs of a claim whose response was lost.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use super::finish::columns;
 use super::{ClaimRequest, Queue};
 use crate::postgres::{Arg, Error, Fields, Session};
 
-/// A claim whose answer got lost. The server may have run it, or may still do so.
+/// A claim whose response was lost. The server may have run it, or may still do so.
 #[derive(Clone, Debug)]
 pub struct LostClaim {
     pub request: ClaimRequest,
@@ -19,19 +19,19 @@ pub struct LostClaim {
     pub held: Vec<(String, String)>,
 }
 
-/// Time after which a claim sent through a pooler has surely ended. The session gives up after 10 s, the pooler then drops
-/// what it hasn't passed on, and the server ends a statement after 15 s.
+/// A claim sent through a pooler is certain to have ended after this time. The session times out after 10 s, the pooler
+/// then drops anything it hasn't forwarded, and the server cancels a statement after 15 s.
 const OVER_BEHIND_POOLER: Duration = Duration::from_secs(30);
 
-/// Ends the backend of a claim. A backend that started after the claim was sent has only reused the pid.
+/// Terminates the backend that received a claim. A backend that started later merely reuses the pid, and is spared.
 const END_BACKEND: &str = "\
 select count(pg_terminate_backend(pid)) from pg_stat_activity
 where pid = $1 and usename = session_user and backend_start < clock_timestamp() - make_interval(secs => $2)";
 
 impl Queue {
-    /// Gives the jobs of a lost claim back, due as before. The attempt doesn't count. Returns the number of jobs given
-    /// back, and whether the claim is over. If it isn't, the server may still commit it, so call this again. After an
-    /// error it's safe to repeat.
+    /// Gives back the jobs of a lost claim with their due times unchanged. The attempt doesn't count. Returns the
+    /// number of jobs given back, and whether the claim has definitely ended. If it hasn't, the server may still commit
+    /// it, so call this again. Safe to retry after an error.
     pub async fn undo_claim(&self, session: &Session, lost: &LostClaim) -> Result<(u64, bool), Error> {
         let is_over = match lost.pid {
             Some(pid) => {

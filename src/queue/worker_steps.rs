@@ -1,5 +1,6 @@
-//! Moments: a dashboard that shows the steps of workers says so with an advisory lock, and workers then write them into
-//! their rows. NOTIFY would wake the very workers that somebody watches.
+//! Sends workers' steps (`TimedStep`) to dashboards. A dashboard holds a shared advisory lock to signal that it's
+//! watching. Workers check for that lock and, while it's held, write their steps to `pgwake.workers.moments`. NOTIFY
+//! isn't used, because it would wake the workers being observed.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -12,11 +13,11 @@ use crate::model::{Moments, TimedStep, Who};
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::text::{change_strings, clean};
 
-/// The advisory lock that dashboards share. An arbitrary constant; `pg_locks` shows it in two halves.
+/// Key of the advisory lock that watching dashboards hold. Arbitrary; `pg_locks` splits it into `classid` and `objid`.
 const WATCH: i64 = 0x7067_7761_7463;
 
-/// Returns the server's clock if a dashboard watches, otherwise nothing. Usually the lock is free, which is cheap to find
-/// out. If another worker asks in the same moment, `pg_locks` decides.
+/// Returns the server's time if a dashboard is watching, otherwise null. The try-lock is a cheap test for the usual
+/// case that nobody is. It also fails while another worker runs this query, so a failure is confirmed in `pg_locks`.
 const ASK: &str = "\
 select case when pg_try_advisory_xact_lock($1) then null
             when exists (select from pg_locks
@@ -27,14 +28,14 @@ select case when pg_try_advisory_xact_lock($1) then null
 
 const WRITE: &str = "update pgwake.workers set moments = $3, moments_at = clock_timestamp() where name = $1 and ledger = $2";
 
-/// Rows that changed since the last reading. Clocks are read before a commit, so the last two seconds are read again.
+/// Rows changed since the last read ($1). A row is timestamped before it commits, so reads overlap by two seconds.
 const READ: &str = "\
 select name, ledger, moments, moments_at from pgwake.workers
 where moments_at > greatest($1 - interval '2 seconds', now() - interval '1 minute') and pg_column_size(moments) < 100000
 order by name, ledger
 limit 100";
 
-/// The server's clock at some moment.
+/// A server timestamp and the local `Instant` at which it was read. Converts other `Instant`s to server time.
 #[derive(Clone, Copy, Debug)]
 pub struct ServerClock {
     pub read_at: Instant,
@@ -49,7 +50,7 @@ impl ServerClock {
     }
 }
 
-/// Returns the server's clock if a dashboard watches the workers of this database.
+/// Returns the server's clock if a dashboard is watching this database's workers.
 pub async fn ask_for_watchers(session: &Session) -> Result<Option<ServerClock>, Error> {
     let sent = Instant::now();
     let row = session.query_one(ASK, &[(&WATCH, Type::INT8)]).await?;
@@ -66,22 +67,22 @@ pub async fn write_moments(
     let params: [Param<'_>; 3] =
         [(&worker, Type::TEXT), (&queue, Type::TEXT), (&Json(moments), Type::JSONB)];
     match session.query(WRITE, &params).await {
-        // A schema before V9.
+        // Schemas before V9 lack these columns, so ignore that error.
         Err(e) if e.sqlstate() != Some(sqlstate::UNDEFINED_COLUMN) => Err(e),
         _ => Ok(()),
     }
 }
 
-/// Makes all workers of this database write their steps until the session ends.
+/// Takes the advisory lock that makes all workers in this database report their steps, until `session` ends.
 pub async fn watch_workers(session: &Session) -> Result<(), Error> {
     session.query("select pg_advisory_lock_shared($1)", &[(&WATCH, Type::INT8)]).await.map(drop)
 }
 
-/// Reads steps that are new to this reader.
+/// Polls `pgwake.workers` for steps, and returns each step only once.
 #[derive(Debug, Default)]
 pub struct MomentReader {
     since: DateTime<Utc>,
-    /// The last step of each queue and worker.
+    /// Time of the newest step returned so far, by (queue, worker).
     last: HashMap<(String, String), DateTime<Utc>>,
 }
 
@@ -92,7 +93,7 @@ impl MomentReader {
         for row in rows {
             let (worker, queue): (String, String) = (clean(row.field(0)?), clean(row.field(1)?));
             self.since = self.since.max(row.field(3)?);
-            // Another program may have written anything there.
+            // The column is untrusted: another program may have written arbitrary JSON to it.
             let Ok(Json(mut steps)) = row.try_get::<_, Json<Value>>(2) else { continue };
             change_strings(&mut steps, &|text| Some(clean(text)));
             let Ok(mut moments) = serde_json::from_value::<Vec<TimedStep>>(steps) else { continue };

@@ -40,7 +40,7 @@ fn upsert_sql() -> String {
     )
 }
 
-/// A separate statement, because schemas before V8 don't have these columns. It rarely writes, because they rarely change.
+/// A separate statement, because schemas before V8 lack these columns. It writes only on a change, which is rare.
 const IDENTITY: &str = "\
 update pgwake.workers set types = $3, backend = $4
 where name = $1 and ledger = $2 and (types <> $3 or backend is distinct from $4)";

@@ -35,7 +35,7 @@ pub(super) fn diff(old: &Value, new: &Value) -> Option<Value> {
     })
 }
 
-/// Applies a difference to `old`. Returns `None` if it doesn't fit.
+/// Applies a difference to `old`. Returns `None` if the difference doesn't match the structure of `old`.
 pub(super) fn patch(old: &mut Value, change: Value) -> Option<()> {
     let Value::Object(mut change) = change else {
         *old = change;

@@ -42,7 +42,7 @@ struct SampleLine {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum SampleContent {
-    /// The whole sample, with its time folded.
+    /// The whole sample, with its timestamp replaced by `@`.
     Sample(Value),
     /// The difference from the previous sample of the queue.
     Changed(Value),
@@ -50,7 +50,7 @@ enum SampleContent {
 
 pub struct Writer<W: Write> {
     out: W,
-    /// The last sample of each queue, with its time folded.
+    /// The last sample of each queue, with its timestamp replaced by `@`.
     last: BTreeMap<String, Value>,
 }
 
@@ -63,7 +63,7 @@ impl<W: Write> Writer<W> {
         Ok(Self { out, last: BTreeMap::new() })
     }
 
-    /// Appends an event as a whole line, so that a recording that was cut off is readable up to there.
+    /// Appends an event as a whole line, so that a truncated recording is readable up to its last complete line.
     pub fn write(&mut self, event: &Stamped) -> io::Result<()> {
         let mut line = match &event.event {
             Event::Sample(sample) => serde_json::to_vec(&self.sample_line(event, sample)?)?,
@@ -96,7 +96,7 @@ pub struct Recording {
     /// Setup of the session, as given to [`Writer::new`].
     pub about: Value,
     pub events: Vec<Stamped>,
-    /// First damaged line and its error. Only the events before it are here.
+    /// The number and error of the first damaged line. `events` holds only the events before that line.
     pub broken: Option<String>,
 }
 

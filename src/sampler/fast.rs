@@ -27,11 +27,11 @@ use crate::queue::{self, CappedCounts, Claimable, Part, Queue};
 pub(super) struct History {
     workers: WorkerHistory,
     missing: MissingWorkers,
-    /// Of the last seconds, oldest first.
+    /// Job counts within `DONE_WINDOW`, oldest first.
     counts: Vec<JobCounts>,
     pub(super) last: Option<Sample>,
     low_mark: LowMark,
-    /// Whether jobs waited although nothing ran, in the last [`IDLE_PERIOD`].
+    /// For each pass in the last [`IDLE_PERIOD`], whether jobs were waiting although none was running.
     idle_waits: VecDeque<(DateTime<Utc>, bool)>,
     usage: VecDeque<(DateTime<Utc>, f64)>,
 }
@@ -39,15 +39,15 @@ pub(super) struct History {
 /// Period over which the growth of the notification queue is measured.
 const GROWTH_PERIOD: TimeDelta = TimeDelta::seconds(30);
 const IDLE_PERIOD: TimeDelta = TimeDelta::seconds(15);
-/// A worker that hears its wake-ups claims a job sooner than this, in seconds.
+/// A worker that receives its wake-ups claims a job within this many seconds.
 const CLAIMED_WITHIN: f64 = 0.3;
 /// Limit for counts while dead rows slow down reading.
 const SLOW_CAP: i64 = 1_000;
-/// Due jobs that are checked for row locks.
+/// Maximum number of due jobs to check for row locks.
 const LOCK_CHECK_ROWS: i64 = 20;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
-/// Seconds after which a transaction may be the reason for dead rows.
+/// Minimum age in seconds before a transaction is blamed for dead rows.
 const PIN_LASTS: f64 = 2.0;
 
 pub(super) type Histories = HashMap<String, History>;
@@ -76,9 +76,9 @@ struct ServerAnswers {
     tables: Reading<Vec<Vec<TableLock>>>,
     /// One entry for each queue.
     row_security: Reading<Vec<bool>>,
-    /// Asked only if a queue is slow to read, and not in every pass.
+    /// Queried only if a queue is slow to read, and not in every pass.
     pins: Option<Reading<Vec<VacuumBlocker>>>,
-    /// How long the server worked on the second round trip.
+    /// Server time of the second round trip, which reads the lock details.
     locks_ms: f64,
 }
 
@@ -147,7 +147,7 @@ async fn ask_server(
         pins: pins.map(|pins| reading(pins, now)),
         locks_ms: 0.0,
     };
-    // a second round trip only if a session has or waits for an interesting lock
+    // The second round trip is only needed if a session holds or waits for a relevant lock.
     if let Some(summary) = summary.value().filter(|s| s.notify || s.waits || s.tables) {
         let ask = ask_locks(session, &relations, long, lockers, summary, &mut answers);
         answers.locks_ms = probes::measure(session, probe, ask).await.1;
@@ -281,7 +281,7 @@ fn measure_growth(history: &mut History, usage: &Reading<f64>, now: DateTime<Utc
     }
 }
 
-/// How often jobs were due although nothing ran. That shows whether workers hear wake-ups, even if they don't report.
+/// Share of recent passes with jobs due but none running. Reveals missed wake-ups, even if workers don't report.
 fn measure_idle_waits(history: &mut History, sample: &Sample) -> Reading<f64> {
     let (now, waits) = (sample.taken_at, &mut history.idle_waits);
     let (Some(oldest), Some(running)) =
@@ -336,7 +336,7 @@ fn collect_evidence(
     }
 }
 
-/// Whoever keeps most dead rows. Short transactions come and go.
+/// The blocker that holds VACUUM back the furthest. Ignores short transactions and slots that only affect catalogs.
 fn oldest_pin(pins: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
     let is_short = |pin: &VacuumBlocker| {
         pin.kind == VacuumBlockerKind::Session && pin.seconds.is_some_and(|s| s < PIN_LASTS)
@@ -364,8 +364,7 @@ fn move_mark(
     history.low_mark.update(!queue.skips_jobs(), &Found { took, now, first_ready, first_lease }, limit);
 }
 
-/// Turns the counts into readings. They are minimums if row security hides rows from this role, or if the pass began at a
-/// mark.
+/// Turns the counts into readings. They are lower bounds if row security hides rows, or if the pass began at a mark.
 fn read_counts(
     queue: &Queue,
     answer: &Result<CappedCounts, Error>,
@@ -455,7 +454,7 @@ fn build_sample(
         pauses,
         next_scheduled: reading(answers.next, now).or_last(&last.next_scheduled),
         vitals: build_vitals(oldest_ready, server, &workers, &reported.window, &last, now),
-        // an unknown rate stays unknown, because the last one belongs to another interval
+        // No `or_last` here: the previous rate describes a different interval.
         flow,
         leases: leases.or_last(&last.leases),
         holders: holders.or_last(&last.holders),
@@ -473,7 +472,7 @@ fn build_sample(
     sample
 }
 
-/// Adds what the workers don't report themselves.
+/// Fills in `connected` and `idle_s`, which workers don't report themselves.
 fn complete_workers(
     history: &mut History,
     mut rows: Vec<WorkerRow>,

@@ -1,7 +1,7 @@
 //! Bounded buffer for events between the network side and the screen.
 //!
 //! The network side calls [`Feed::emit`], which never waits. Only the newest sample of each queue is kept, and wake-ups on
-//! one channel are merged. If the reader is too slow, the oldest events are dropped and counted, mere messages first.
+//! one channel are merged. If the reader is too slow, the oldest events are dropped and counted, state changes last.
 
 use std::collections::VecDeque;
 
@@ -49,8 +49,8 @@ pub fn log_note(sink: &dyn Sink, text: &str) {
     sink.emit(Event::Note(crate::model::Note { warn: false, text: crate::text::clean(text) }));
 }
 
-/// Whether an event is only a message. An event that changes a state is dropped last, because the screen would keep
-/// showing the old state.
+/// Whether an event is purely informational. Such events are dropped first, because dropping a state change would leave
+/// the screen showing the old state.
 fn is_message(event: &Event) -> bool {
     match event {
         Event::Wake(_) | Event::Moments(_) | Event::Note(_) => true,

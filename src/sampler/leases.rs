@@ -11,11 +11,11 @@ use crate::model::{Holder, Lease, WorkerRow};
 pub(super) struct MissingWorkers(BTreeSet<String>);
 
 impl MissingWorkers {
-    /// Finds out which workers are gone. One pass without their session isn't enough, because they may be reconnecting.
+    /// Marks a worker as gone once its session is missing in two passes in a row. After one, it may be reconnecting.
     pub(super) fn update(&mut self, workers: &mut [WorkerRow], backends: &[(String, i32)]) {
         let before = std::mem::take(&mut self.0);
         for worker in workers {
-            // Programs that use the SQL functions may take another session for each call.
+            // Programs that use the SQL functions may use a different session for each call.
             let Some(pid) = worker.backend.filter(|_| !worker.uses_sql()) else { continue };
             // A worker that has just reconnected hasn't reported its new session yet.
             let is_there =
@@ -28,8 +28,7 @@ impl MissingWorkers {
     }
 }
 
-/// Groups leases by holder. Holders with expired leases come first, then the order is by name, so that rows don't jump on
-/// the screen.
+/// Groups leases by holder. Sorts holders with expired leases first, then by name, so that screen rows don't jump.
 pub(super) fn group_by_holder(
     leases: &[Lease],
     workers: &[WorkerRow],
@@ -57,8 +56,8 @@ pub(super) fn group_by_holder(
     holders
 }
 
-/// Whether a session with this application_name belongs to the holder. The name of a pgwake worker is at the end. The
-/// server cuts application_name at 63 bytes.
+/// Whether a session with this application_name belongs to the holder. A pgwake worker appends its name to
+/// application_name, which the server truncates to 63 bytes.
 fn is_session_of(application: &str, holder: &str) -> bool {
     application == holder
         || application.split_once("/work ").is_some_and(|(_, name)| {

@@ -13,16 +13,16 @@ use crate::sampler::probes::HIDDEN;
 use crate::text::{clean, without_literals};
 
 const MAX_SESSIONS: i64 = bounds::SESSIONS as i64;
-/// Waiting sessions whose blockers are looked up, longest waits first.
+/// Maximum number of waiting sessions whose blockers are looked up, longest waits first.
 const MAX_WAITS: i64 = bounds::WAITS as i64;
 const MAX_NOTIFY_WAITERS: i64 = 20;
 const MAX_TABLE_LOCKS: i64 = 20;
 const MAX_QUERY_BYTES: u32 = 400;
 const MAX_NAME_BYTES: u32 = 512;
-/// A transaction that is idle for less is probably a program between two statements.
+/// A transaction that has been idle for less than this is probably just between two statements.
 const IDLE: Duration = Duration::from_secs(5);
 
-/// Lock that every commit with a NOTIFY needs, one at a time. Manual: pg_locks; the object is database 0.
+/// Matches the lock that serializes all commits with a NOTIFY. It's an object lock on database 0 (manual: "pg_locks").
 const NOTIFY: &str =
     "l.locktype = 'object' and l.classid = 'pg_database'::regclass and l.objid = 0 and l.database = 0";
 
@@ -41,7 +41,7 @@ fn statement(row: &Row, at: usize) -> Result<Option<String>, Error> {
 
 fn pids(row: &Row, at: usize) -> Result<Vec<i32>, Error> {
     let mut pids: Vec<i32> = row.field::<Option<Vec<i32>>>(at)?.unwrap_or_default();
-    // 0 means a prepared transaction, and a parallel query has its leader once for each worker
+    // 0 means a prepared transaction. A parallel query's leader is listed once per parallel worker.
     pids.retain(|pid| *pid != 0);
     pids.sort_unstable();
     pids.dedup();
@@ -51,11 +51,11 @@ fn pids(row: &Row, at: usize) -> Result<Vec<i32>, Error> {
 /// Cheap summary of `pg_locks`. It decides whether the expensive statements are needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LockSummary {
-    /// A session has the NOTIFY commit lock or waits for it.
+    /// A session holds or waits for the NOTIFY commit lock.
     pub notify: bool,
     /// A session waits for a lock.
     pub waits: bool,
-    /// A session has or wants a lock on a queue's table that conflicts with claims.
+    /// A session holds or waits for a lock on a queue's table that conflicts with claims.
     pub tables: bool,
     /// For each relation, whether row security hides rows from this role.
     pub row_security: Vec<bool>,
@@ -79,7 +79,7 @@ pub(super) async fn summarize_locks(session: &Session, relations: &[String]) -> 
     })
 }
 
-/// Reads who has the NOTIFY commit lock, and who waits for it.
+/// Reads which session holds the NOTIFY commit lock, and which sessions wait for it.
 pub(super) async fn read_notify_lock(session: &Session) -> Result<NotifyLock, Error> {
     let sql = format!(
         "with l as materialized (
@@ -109,7 +109,7 @@ pub(super) async fn read_notify_lock(session: &Session) -> Result<NotifyLock, Er
     })
 }
 
-/// SQL for waiting sessions with their blockers, and for sessions at the NOTIFY commit lock.
+/// CTEs for waiting sessions and their blockers, and for sessions that hold or wait for the NOTIFY commit lock.
 fn wait_tables() -> String {
     format!(
         ", l as materialized (
@@ -151,10 +151,11 @@ const WAITS_FOR: &str = "\
             || ' (' || w.mode || ')'
          else w.locktype || ' (' || w.mode || ')' end";
 
-/// Lists sessions with a long or idle transaction, those that have locked due jobs (`lockers`), probable listeners, and sessions
-/// that don't read the server's answers. With `with_waits`, it adds sessions that wait for a lock, and their blockers. Sessions of other databases are listed only
-/// if they affect this one: through the notification queue, the commit lock, or by blocking a session here. pgwake's own
-/// listeners are found by their application_name, because their last statement is a heartbeat and not LISTEN.
+/// Lists sessions that have a long or idle transaction, have locked due jobs (`lockers`), are probably listeners, or
+/// don't read the server's responses. `with_waits` adds sessions that wait for a lock, and their blockers. Sessions in
+/// other databases are listed only if they affect this database: through the notification queue, the commit lock, or by
+/// blocking a session here. pgwake's own listeners are found by their application_name, because their last statement is
+/// a heartbeat and not LISTEN.
 pub(super) async fn list_sessions(
     session: &Session,
     long: Duration,

@@ -1,8 +1,8 @@
-//! Decides where a fast pass begins to read in the order of due times.
+//! Chooses the mark: the due time from which a fast pass reads a queue.
 //!
-//! An old snapshot keeps the index entries of finished jobs, and reading past a million of them takes the server half a
-//! second. So most passes then begin at the first job that the pass before found. Jobs that appear earlier, for example by a
-//! late commit, wait for the next pass that reads everything, and counts are minimums.
+//! An old snapshot keeps the index entries of finished jobs, and reading past a million of them takes half a second. In
+//! that case, most passes begin at the first job that the previous pass found. Their counts are lower bounds: jobs that
+//! appear below the mark, for example after a late commit, are missed until the next full read.
 
 use std::time::{Duration, Instant};
 
@@ -13,10 +13,10 @@ use crate::queue::{Mark, ReadFrom};
 
 /// Marks are used if reading everything takes the server longer than this.
 const SLOW: Duration = Duration::from_millis(20);
-/// Reading everything may take one part in this many of the time.
+/// Full reads may use at most 1/`SHARE` of the time.
 const SHARE: u32 = 200;
 const PINS_EVERY: Duration = Duration::from_secs(5);
-/// Marks are this much below the first job: producers that overlap don't commit in due order.
+/// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
@@ -26,11 +26,11 @@ pub(super) struct LowMark {
     full_took: Duration,
     /// When to read everything again.
     full_at: Option<Instant>,
-    /// If reading everything reached its time limit: how far back the marks go. It doubles as long as that's cheap.
+    /// How far back from now the marks reach after a full read has timed out. Doubles as long as reads stay cheap.
     back: Option<Duration>,
     pin: Option<VacuumBlocker>,
     pinned_at: Option<Instant>,
-    /// No old transaction was found, so the server is slow for another reason.
+    /// No VACUUM blocker was found, so the server is slow for another reason.
     has_no_pin: bool,
 }
 
@@ -54,7 +54,7 @@ impl LowMark {
         self.full_took > SLOW
     }
 
-    /// `limit` is the time limit of a statement.
+    /// Moves the marks after a pass. `limit` is the statement timeout.
     pub(super) fn update(&mut self, is_full: bool, found: &Found, limit: Duration) {
         let took = found.took.unwrap_or(limit);
         if is_full {
@@ -74,12 +74,12 @@ impl LowMark {
         self.from = ReadFrom { ready: mark(found.first_ready), leases: mark(found.first_lease) };
     }
 
-    /// Whether to look again for what keeps dead rows. That costs as much as all other figures together.
+    /// Whether to query the VACUUM blockers again. That query costs as much as all other figures together.
     pub(super) fn needs_pins(&self) -> bool {
         self.is_slow() && self.pinned_at.is_none_or(|at| at.elapsed() >= PINS_EVERY)
     }
 
-    /// Takes whoever keeps most dead rows. When that has ended, everything is read again at once.
+    /// Stores the oldest VACUUM blocker. If it's no longer the previous blocker, the next pass is a full read.
     pub(super) fn set_pin(&mut self, oldest: Option<&VacuumBlocker>) {
         let is_same =
             |pin: &VacuumBlocker| oldest.is_some_and(|o| (o.pid, &o.name) == (pin.pid, &pin.name));

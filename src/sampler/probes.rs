@@ -16,7 +16,7 @@ pub(super) const HIDDEN: &str = "<insufficient privilege>";
 
 pub(super) const MAX_BACKENDS: usize = 1000;
 
-/// Server time, and the delay of a standby.
+/// The server's time and, on a standby, its replay lag.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     pub now: DateTime<Utc>,
@@ -36,14 +36,14 @@ pub(crate) async fn clock(session: &Session) -> Result<Clock, Error> {
     Ok(Clock { now: row.field(0)?, in_recovery: row.field(1)?, behind: row.field(2)? })
 }
 
-/// `default_transaction_read_only` for new sessions. pgwake's own session also sets it, but that changes neither value.
+/// `default_transaction_read_only` for new sessions. pgwake's own SET of this parameter doesn't affect these fields.
 ///
 /// Manual: "ALTER ROLE", "pg_db_role_setting". A setting for role and database wins, then one for the role, then one for
 /// the database.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReadOnlyDefault {
     role_setting: Option<String>,
-    /// Whether that was set for this role, not for all. `None` without a setting.
+    /// Whether `role_setting` is specific to this role, rather than for all roles. `None` if there's no setting.
     is_for_role: Option<bool>,
     /// Value that RESET would restore.
     reset: String,
@@ -55,7 +55,7 @@ impl ReadOnlyDefault {
         self.reset == "on"
     }
 
-    /// Whether it comes from a setting of this role. Others may still be able to write.
+    /// Whether sessions are read-only because of a setting on this role. Other roles may still be able to write.
     pub(crate) fn is_only_for_this_role(&self) -> bool {
         self.is_on() && self.is_for_role == Some(true)
     }
@@ -86,13 +86,13 @@ pub(crate) async fn server(session: &Session) -> Result<(String, i32, bool), Err
     Ok((clean(short), row.field(1)?, row.field(2)?))
 }
 
-/// Limit for a statement that waits for a lock. It's short, so that a locked table doesn't hold up the figures of the others.
+/// The lock timeout. It's short, so that one locked table doesn't hold up the figures of other queues.
 pub(super) fn lock_limit(probe: Duration) -> Duration {
     (probe / 10).max(Duration::from_millis(20))
 }
 
-/// Runs statements that are sent together. Also returns how long the server worked on them, in milliseconds, by its own clock:
-/// neither the network nor waiting for a lock costs it anything.
+/// Runs pipelined statements. Also returns how many milliseconds the server worked on them, by its own clock. Network
+/// time and timed-out lock waits are excluded, because they put no load on the server.
 pub(super) async fn measure<T>(
     session: &Session,
     probe: Duration,
@@ -101,12 +101,12 @@ pub(super) async fn measure<T>(
     let timeouts = session.lock_timeouts();
     let (began, done, ended) = join!(biased; queue::server_now(session), run, queue::server_now(session));
     let waited = lock_limit(probe) * session.lock_timeouts().wrapping_sub(timeouts);
-    // without an answer, the pass fails as well
+    // Zero is a safe default: if the clock can't be read, the pass fails anyway.
     let worked = began.and_then(|began| Ok(ended? - began)).unwrap_or_default();
     (done, (worked.as_seconds_f64() - waited.as_secs_f64()).max(0.0) * 1e3)
 }
 
-/// Limits the milliseconds of a statement and of a wait for a lock. Also makes the planner avoid bitmap and sequential
+/// Sets the statement and lock timeouts, in milliseconds. Also makes the planner avoid bitmap and sequential
 /// scans: LIMIT bounds an index scan, but a bitmap scan first reads every match, and a sequential scan may read the whole
 /// table to find a few rows.
 pub(crate) async fn set_limits(session: &Session, statement: u128, lock: u128) -> Result<(), Error> {
@@ -116,14 +116,13 @@ pub(crate) async fn set_limits(session: &Session, statement: u128, lock: u128) -
             ("lock_timeout", &lock.to_string()),
             ("enable_bitmapscan", "off"),
             ("enable_seqscan", "off"),
-            // switched-off scans look very expensive, so JIT would compile them, which can take longer than the time
-            // limit
+            // Disabled scan types inflate the plan's cost and trigger JIT compilation, which can exceed the timeout.
             ("jit", "off"),
         ])
         .await
 }
 
-/// Reads how full the server's notification queue is. The server also removes old entries then.
+/// Reads how full the notification queue is. As a side effect, the server removes old entries.
 pub(crate) async fn queue_usage(session: &Session) -> Result<f64, Error> {
     session.query_one("select pg_notification_queue_usage()", &[]).await?.field(0)
 }

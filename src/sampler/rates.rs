@@ -1,8 +1,8 @@
 //! Calculates jobs per second from the difference between two passes.
 //!
-//! New jobs are counted by the id sequence. Finished jobs follow from the new jobs and the remaining ones, if all counts
-//! are exact, otherwise from the counters of the workers. Both are estimates, because a rolled-back insert also uses up an
-//! id.
+//! New jobs are counted by the id sequence. Finished jobs are derived from the new and remaining jobs if all counts are
+//! exact, and from the workers' counters if they report. Both rates are estimates, because a rolled-back insert also
+//! uses up an id.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -20,7 +20,7 @@ pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
 pub(super) struct JobCounts {
     pub at: DateTime<Utc>,
     pub arrived: Result<Option<i64>, Trouble>,
-    /// Ready, scheduled, running and failed jobs, if all counts are exact.
+    /// Sum of the ready, scheduled, running and failed jobs, if all counts are exact.
     pub left: Option<i64>,
 }
 
@@ -47,7 +47,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         let seconds = Some((now.at - then.at).as_seconds_f64()).filter(|s| *s > 0.0)?;
         Some((came + then.left? - now.left?).max(0) as f64 / seconds)
     });
-    // A rolled-back insert looks like a finished job, and a report is some seconds old. So the lower one is right.
+    // Use the lower rate: a rolled-back insert looks like a finished job, and worker reports lag by a few seconds.
     let done = match (balance, reported.done) {
         (Some(counted), Some(reported)) => Reading::estimate(counted.min(reported), now.at),
         (Some(rate), None) | (None, Some(rate)) => Reading::estimate(rate, now.at),
@@ -80,7 +80,7 @@ pub(super) struct WorkerRates {
 #[derive(Debug, Default)]
 pub(super) struct WorkerHistory {
     seen: BTreeMap<String, VecDeque<(DateTime<Utc>, Counters)>>,
-    /// The number of claims of each worker, and the report in which it was new.
+    /// For each worker, when its claim count last changed, and that count.
     claims: BTreeMap<String, (DateTime<Utc>, i64)>,
 }
 
@@ -106,7 +106,7 @@ impl WorkerHistory {
             }
             let seen = self.seen.entry(row.name.clone()).or_default();
             if seen.is_empty() && now - row.started_at < WINDOW {
-                // a new worker started with zero within the window
+                // The worker started within the window, with all counters at zero.
                 seen.push_back((row.started_at, Counters::default()));
             }
             match seen.back() {

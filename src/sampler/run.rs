@@ -1,4 +1,4 @@
-//! Runs the fast pass again and again on a read-only session, and reconnects after a loss.
+//! Runs the fast pass in a loop on a read-only session, and reconnects when the session is lost.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -21,13 +21,13 @@ use crate::postgres::{Backoff, Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 
-/// Upper limit for the statements of a pass, for each queue and for the server.
+/// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
 const MAX_STATEMENTS: u32 = 9;
 /// Time that a pass may take in addition to the time limits of its statements.
 const EXTRA_TIME: Duration = Duration::from_secs(2);
-/// Passes between two checks whether the server is read-only, which cost more than a figure.
+/// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
 const READ_ONLY_CHECK_EVERY: u64 = 2;
-/// Passes between two looks for new queues, and for indexes that have come or gone.
+/// Passes between checks for new queues and for created or dropped indexes.
 const CATALOG_CHECK_EVERY: u64 = 30;
 /// After an outage, workers may take this long to reconnect and to report again.
 const WORKERS_RETURN: Duration = Duration::from_secs(15);
@@ -65,8 +65,8 @@ pub struct Sampler {
     is_lost: bool,
     /// End of the last outage, and the server's time at the last sample before it.
     outage: Option<(Instant, DateTime<Utc>)>,
-    /// How long the last three passes took. The first two of the program don't count, because a new session has to fill its
-    /// caches.
+    /// How long the last three passes took. Starts as zeros, so the first two passes, which warm the session's caches,
+    /// never stretch the interval.
     recent_ms: [f64; 3],
 }
 
@@ -123,7 +123,7 @@ impl Sampler {
         for sample in &mut samples {
             sample.evidence.read_only = self.open.is_read_only(sample.taken_at);
             sample.cost.effective_ms = u64::try_from(effective.as_millis()).unwrap_or(u64::MAX);
-            // Nobody could report during an outage.
+            // Workers couldn't report during the outage, so don't show them as dead yet.
             let is_silent = |w: &WorkerRow, before| {
                 let reported = WorkerRow { connected: None, ..w.clone() };
                 !w.is_alive(sample.taken_at) && reported.is_alive(before)
@@ -152,8 +152,8 @@ impl Sampler {
         stretch_interval(self.setup.sampling.interval, self.recent_ms, self.setup.sampling.budget)
     }
 
-    /// Samples until stopped, and reconnects whenever the session is lost. `intervals` brings a new interval when a person
-    /// changes it.
+    /// Samples until stopped, and reconnects whenever the session is lost. `intervals` delivers the user's changes to
+    /// the sampling interval.
     pub async fn run(
         mut self,
         sink: Arc<dyn Sink>,
@@ -198,7 +198,7 @@ impl Sampler {
     async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
         self.reopen().await?;
         self.is_lost = false;
-        // A second loss soon after the first belongs to the same outage.
+        // A second disconnect soon after the first belongs to the same outage.
         let samples = self.histories.values().filter_map(|history| history.last.as_ref());
         let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
         self.outage = last.map(|last| (Instant::now(), last));
@@ -229,7 +229,7 @@ impl Sampler {
         loop {
             let began = Instant::now();
             let (samples, pause) = match self.sample().await {
-                // The server is too busy even for its clock. The figures get old, but a new session wouldn't help.
+                // Even the clock query timed out. The figures go stale, but a new session wouldn't help a busy server.
                 Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) && self.successful > 0 => {
                     (Vec::new(), self.stretch(began.elapsed().as_secs_f64() * 1e3))
                 }
@@ -257,7 +257,7 @@ impl Sampler {
     }
 }
 
-/// Reports the loss and waits before the next attempt. Returns `true` if `stop` was requested.
+/// Reports the error and waits before the next attempt. Returns `true` if `stop` was requested.
 pub async fn pause(
     backoff: &mut Backoff,
     loss: ErrorDetails,
@@ -290,15 +290,15 @@ fn error_details(error: &QueueError) -> ErrorDetails {
     }
 }
 
-/// The fastest of the recent passes counts. So a single slow one doesn't slow down the screen, and it's fast again as soon as
-/// the passes are.
+/// Lengthens the interval to keep passes within `budget`. It goes by the fastest recent pass, so that a single slow
+/// pass doesn't slow down the screen, and a single fast pass restores the interval.
 fn stretch_interval(interval: Duration, recent_ms: [f64; 3], budget: f64) -> Duration {
     let took_ms = recent_ms.into_iter().fold(f64::MAX, f64::min);
     let needed = Duration::from_secs_f64((took_ms / 1000.0 / budget).max(0.0));
     interval.max(needed.min(MAX_INTERVAL))
 }
 
-/// Session with the server and the queues that were found.
+/// An open session, the server's details, and the queues that were found.
 pub(super) struct Opened {
     pub(super) session: Session,
     pub(super) server: Server,
@@ -311,8 +311,8 @@ impl Opened {
         self.queues.iter().map(|queue| queue.name().to_owned())
     }
 
-    /// Fails if there are more queues than when the session started, or if other figures lack an index. It looks if some of the
-    /// `known` queues were missing, or if it's due.
+    /// Fails if there are more queues than when the session started, or if the set of figures that lack an index has
+    /// changed. Only checks if `is_due`, or if fewer than `known` queues are open.
     pub(super) async fn ensure_same_queues(
         &self,
         known: usize,
@@ -344,7 +344,7 @@ impl Opened {
         }
     }
 
-    /// Whether new sessions can't write. The session is opened again after a change.
+    /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting changes.
     fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
         match &self.read_only_default {
             _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
@@ -390,7 +390,7 @@ pub(super) async fn open(setup: &Setup) -> Result<Opened, QueueError> {
     if queues.is_empty() {
         return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
     }
-    // set only now, because opening the queues may take longer than this limit
+    // Set the statement timeout only now, because opening the queues may take longer than it allows.
     let probe = setup.sampling.probe_timeout;
     probes::set_limits(&session, probe.as_millis(), probes::lock_limit(probe).as_millis()).await?;
     let read_only = setup.read_only.clone().or_else(|| {

@@ -30,14 +30,14 @@ const MAX_LISTED: i64 = 200;
 /// Payloads are large, so a search reads fewer of them.
 const MAX_PAYLOADS: i64 = 2_000;
 const MAX_INCONSISTENT: i64 = 100;
-/// Failed jobs that are grouped by their error. That costs the server about 40 µs for each.
+/// Maximum number of failed jobs to group by error. Each costs the server about 40 µs.
 const MAX_FAILED: i64 = 1_000;
-/// Finished jobs whose times are read.
+/// Maximum number of done jobs whose timings are read.
 const MAX_DONE: i64 = 1_000;
-/// Jobs are counted by type this often, or more rarely if that would take more than one part in [`COUNT_SHARE`] of the time.
+/// How often jobs are counted by type, unless that would use more than 1/[`COUNT_SHARE`] of the time.
 const COUNT_EVERY: Duration = Duration::from_secs(2);
 const COUNT_SHARE: u32 = 200;
-/// A new session also finds new queues.
+/// The session is reopened this often, which also discovers new queues.
 const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// Longest pause after a failed pass.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -49,13 +49,13 @@ pub struct SlowSampler {
     /// Highest number of queues that have been found.
     known: usize,
     last: HashMap<String, Backlog>,
-    /// How long the server last worked on the jobs by type alone.
+    /// Server time of the last pass that only counted jobs by type.
     counting_took: Duration,
-    /// Pause after a full pass that its cost demands.
+    /// The shortest pause that keeps full passes within the sampling budget.
     full_rest: Duration,
 }
 
-/// Whether jobs that had failed when the causes were read have been retried since.
+/// Whether the failure causes are stale: they cover more jobs than are still failed, as happens after a retry.
 fn explains_too_much(backlog: &Backlog) -> bool {
     let (causes, failed) = (backlog.causes.current(), backlog.failed.current());
     causes.zip(failed).is_some_and(|(causes, failed)| !failed.more && failed.seen < causes.seen)
@@ -104,7 +104,7 @@ impl SlowSampler {
                     }
                     if is_full {
                         let first = read.as_ref().ok().and_then(|all| all.first());
-                        // the fast pass reports a lost server
+                        // The error is ignored here, because the fast pass reports lost connections.
                         let failed = RETRY_AFTER.min(self.setup.sampling.slow_interval);
                         full_at = now + first.map_or(failed, |b| Duration::from_millis(b.interval_ms));
                     }
@@ -117,7 +117,7 @@ impl SlowSampler {
         }
     }
 
-    /// Reads the figures of all queues. Fails only without a session.
+    /// Reads the figures of all queues. Fails only if there's no usable session.
     pub async fn pass(&mut self) -> Result<Vec<Backlog>, QueueError> {
         self.read(true).await
     }
@@ -185,7 +185,7 @@ impl SlowSampler {
         Ok(backlogs)
     }
 
-    /// Answers a question. `None` if the intent isn't a question.
+    /// Handles a request for a job list or a job's details. Returns `None` for any other intent.
     pub async fn answer(&mut self, intent: &Intent) -> Option<Event> {
         match intent {
             Intent::Jobs { queue, query } => {
@@ -193,7 +193,7 @@ impl SlowSampler {
                 let among = if query.field().is_some() { among.min(MAX_PAYLOADS) } else { among };
                 let (jobs, taken_at) = match self.jobs(queue, query, among).await {
                     Ok((jobs, at)) => (Reading::exact(jobs, at), at),
-                    // the server's time comes with the answer
+                    // A failed query returns no server time, so use the local clock.
                     Err(e) => (Reading::unknown(e.trouble()), Utc::now()),
                 };
                 let (limit, searched) = (MAX_LISTED.unsigned_abs(), among.unsigned_abs());
@@ -262,7 +262,7 @@ impl SlowSampler {
             if let Ok(Some(job)) = &mut found
                 && job.row.state == Some(JobState::Ready)
             {
-                // Without an answer, the place stays unknown.
+                // If the query fails, the job's position in the queue stays unknown.
                 job.place = queue.place_in_line(session, &job.row).await.ok();
             }
             Ok(JobDetail {
@@ -277,7 +277,7 @@ impl SlowSampler {
         self.drop_if_lost(done)
     }
 
-    /// Drops a session that is lost or didn't answer in time. The next question opens a new one.
+    /// Drops a session that is lost or didn't respond in time. The next request opens a new session.
     fn drop_if_lost<T>(&mut self, done: Result<T, Error>) -> Result<T, Error> {
         if done.as_ref().is_err_and(|e| e.is_session_lost() || matches!(e, Error::Deadline(_))) {
             self.open = None;
@@ -324,7 +324,7 @@ async fn with_deadline<T>(run: impl Future<Output = Result<T, Error>>) -> Result
 }
 
 async fn wait_for_stop(stop: &mut watch::Receiver<bool>) {
-    // wait_for returns a lock, which must not be held for longer
+    // `wait_for` returns a lock guard, which must be dropped right away.
     let _ = stop.wait_for(|stop| *stop).await;
 }
 

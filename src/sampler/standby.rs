@@ -1,6 +1,6 @@
-//! Removes figures that a standby can't know, so that they don't look fine.
+//! Marks figures that a standby can't provide as unknown, so that they aren't mistaken for healthy values.
 //!
-//! A standby has the rows, with the delay of its replay. It doesn't have the primary's notification queue, sessions, locks
+//! A standby has the rows, subject to replay lag. It doesn't have the primary's notification queue, sessions, locks
 //! and table statistics, and it sees the id sequence only in steps of 32. Manual: "Hot Standby", "CREATE SEQUENCE".
 
 use crate::model::{Backlog, Reading, Sample, Trouble};
@@ -17,7 +17,7 @@ pub(super) fn clear_unknown_in_sample(sample: &mut Sample) {
     sample.flow.arrived = Reading::unknown(only_primary_knows());
 }
 
-/// Keeps the size of the table, but not its live and dead rows and its vacuums.
+/// Clears the table's live and dead row counts and its vacuum statistics. Keeps its size.
 pub(super) fn clear_unknown_in_backlog(backlog: &mut Backlog) {
     backlog.table = backlog.table.map(|facts| crate::model::TableFacts {
         live: None,

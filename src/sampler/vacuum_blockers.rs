@@ -1,19 +1,20 @@
 //! Finds everything that keeps VACUUM from removing dead rows: old snapshots of sessions and standbys, forgotten prepared
-//! transactions, and replication slots, which also keep the server's log.
+//! transactions, and replication slots. Slots also retain WAL.
 
 use tokio_postgres::types::Type;
 
 use crate::model::{VacuumBlocker, VacuumBlockerKind, bounds};
 use crate::postgres::{Error, Fields, Session, raw_text};
 
-/// The end of [`VacuumBlocker::about`] for a slot that keeps no rows of queues.
+/// Suffix of [`VacuumBlocker::about`] for a slot that holds back VACUUM only in system catalogs, not in queue tables.
 pub(super) const CATALOGS_ONLY: &str = "catalogs only";
 
-/// Rows of each kind. The limit is per kind, so that many short snapshots can't hide an abandoned slot.
+/// Maximum number of blockers. The limit is per kind, so that many short-lived snapshots can't hide an abandoned slot.
 const MAX_PER_KIND: i64 = bounds::PINS as i64;
 
-/// Leaves out sessions of other databases, which have no effect here, and active slots that hold no transaction back. Lists
-/// prepared transactions of all databases, because a person has to end each of them. Those of others keep no rows here.
+/// Skips sessions in other databases, which don't hold back VACUUM in this one, and active slots with neither `xmin`
+/// nor `catalog_xmin`. Prepared transactions in other databases don't hold it back either, so their `xids` is null.
+/// They are still listed, because someone has to commit or roll back each of them.
 const SQL: &str = "\
 with wal as (
   select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end as lsn
@@ -48,12 +49,13 @@ from (select *, row_number() over (partition by kind order by {order}) as nth
       from pins) ranked
 where nth <= $1 order by {order}";
 
-/// A snapshot with nothing after it, as that of any short statement, comes after the slots that only keep the log.
+/// Sorts by transaction ID age, oldest first. An age of 0, typical of a short statement's snapshot, is treated as null,
+/// so that it sorts after slots that only retain WAL.
 const ORDER: &str =
     "nullif(xids, 0) desc nulls last, retained desc nulls last, seconds desc nulls last, name";
 
 pub(super) async fn find_vacuum_blockers(session: &Session) -> Result<Vec<VacuumBlocker>, Error> {
-    // names and roles of other databases may be in another encoding
+    // Read as bytes, because names and roles from other databases may use a different encoding.
     let sql = SQL.replace("{name}", &raw_text("name", 512)).replace("{about}", &raw_text("about", 512));
     let sql = sql.replace("{order}", ORDER);
     let rows = session.query(&sql, &[(&MAX_PER_KIND, Type::INT8)]).await?;

@@ -1,4 +1,4 @@
-//! Follows the steps of workers while somebody looks at them.
+//! Polls the workers' steps while a dashboard shows them.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ const EVERY: Duration = Duration::from_millis(250);
 /// Pause after an error.
 const TRY_AGAIN: Duration = Duration::from_secs(5);
 
-/// Emits the steps of all workers while `on` is true. Workers report nothing otherwise.
+/// Emits the steps of all workers while `on` is true. Workers only report steps while they are being watched.
 pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Receiver<bool>) {
     let mut reported = None;
     while on.wait_for(|on| *on).await.is_ok() {
@@ -38,7 +38,7 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Recei
 
 /// Emits steps until the session is lost.
 async fn follow(conninfo: &Conninfo, sink: &dyn Sink) -> Result<Infallible, Error> {
-    // A pooler would give the lock to other clients, so this goes the way of the LISTEN session.
+    // Connect like the LISTEN session: a pooler would pass the advisory lock on to other clients.
     let session = Session::connect(conninfo.for_listening(), Purpose::Stats).await?;
     if session.is_behind_pooler() {
         return Err(Error::Changed("it needs a session of its own, but there's a pooler; see --listen"));

@@ -9,7 +9,7 @@ const MAX_LINE: usize = 512;
 /// Longest block, in characters, such as an error or a payload.
 const MAX_BLOCK: usize = 8192;
 
-/// Pairs each character with whether it may stay. A joiner may only stay between two emoji, which it turns into one.
+/// Pairs each character with whether to keep it. A zero-width joiner is kept only where it joins two emoji.
 fn check_chars(raw: &str) -> impl Iterator<Item = (char, bool)> {
     let mut before = '\0';
     let mut rest = raw.chars().peekable();
@@ -29,7 +29,7 @@ const JOINER: char = '\u{200d}';
 /// Selects the coloured form of a symbol.
 const PRESENTATION: char = '\u{fe0f}';
 
-/// Approximately the symbols that joiner and selector are meant for.
+/// A rough test for the symbols that `JOINER` and `PRESENTATION` apply to.
 fn is_emoji(c: char) -> bool {
     matches!(c, '\u{2190}'..='\u{2bff}' | '\u{3030}' | '\u{303d}' | '\u{3297}' | '\u{3299}' | '\u{1f000}'..='\u{1faff}')
         || c == PRESENTATION

@@ -1,6 +1,6 @@
 //! Formats ages, counts and rates for people. Small rates and shares never look like zero.
 
-/// `0.4s`, `12.0s`, `4m12s`, `2h13m`, `3d04h`. Negative ages come from different clocks and become `0.0s`.
+/// `0.4s`, `12.0s`, `4m12s`, `2h13m`, `3d04h`. Negative ages, caused by clock skew, become `0.0s`.
 pub fn age(seconds: f64) -> String {
     let s = if seconds.is_finite() { seconds.max(0.0) } else { return "∞".to_owned() };
     if s < 99.95 {

@@ -1,7 +1,7 @@
 //! Quotes SQL identifiers and literals, and checks channel names. Manual: "SQL Syntax, Lexical Structure".
 
-/// Longest channel name, in bytes (NAMEDATALEN - 1). LISTEN would silently shorten a longer one and never get a wake-up,
-/// so those are refused.
+/// Longest channel name, in bytes (NAMEDATALEN - 1). Longer names are rejected, because LISTEN would silently truncate
+/// them and never get a wake-up.
 const CHANNEL_MAX_BYTES: usize = 63;
 
 pub fn quote_ident(name: &str) -> String {
@@ -21,7 +21,7 @@ pub fn quote_literal(value: &str) -> String {
     }
 }
 
-/// Explains why LISTEN doesn't work with this name, if so.
+/// Explains why LISTEN wouldn't work with this channel name. `None` if the name is valid.
 pub fn channel_problem(name: &str) -> Option<String> {
     if name.is_empty() {
         Some("the channel name is empty; it must have 1 to 63 bytes".to_owned())

@@ -25,7 +25,7 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
     let word = word.replace('-', "_").to_lowercase();
     known
         .into_iter()
-        // Such words never match. Skipping them avoids slow comparisons with very long input.
+        // Words of very different length never match. Skipping them avoids slow comparisons with very long input.
         .filter(|k| word.len().abs_diff(k.len()) <= 4)
         .map(|k| (strsim::damerau_levenshtein(&word, &k.replace('-', "_")), k))
         .filter(|(distance, k)| *distance <= (k.len() / 3).clamp(1, 4))
@@ -34,7 +34,7 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
         .unwrap_or_default()
 }
 
-/// Replaces every string in a JSON value for which `change` returns another.
+/// Calls `change` on every string in a JSON value, and replaces the string if the result is `Some`.
 pub fn change_strings(value: &mut Value, change: &impl Fn(&str) -> Option<String>) {
     match value {
         Value::String(s) => {

@@ -2,8 +2,8 @@
 
 const HIDDEN: &str = "'…'";
 
-/// Hides string literals and removes comments, because both can contain secrets. If the end of a literal isn't clear, it
-/// hides too much rather than too little. Doing it twice changes nothing.
+/// Hides string literals and removes comments, because both can contain secrets. If the end of a literal is ambiguous,
+/// this hides too much rather than too little. Idempotent.
 pub fn without_literals(sql: &str) -> String {
     let mut out = String::with_capacity(sql.len());
     let (mut shown, mut rest) = ("", sql);
@@ -16,7 +16,7 @@ pub fn without_literals(sql: &str) -> String {
     out
 }
 
-/// Returns the first token as it may be shown, and the rest of `sql`. Manual: "Lexical Structure".
+/// Returns the first token, redacted if necessary, and the rest of `sql`. Manual: "Lexical Structure".
 fn next_token(sql: &str, after_e: bool) -> (&str, &str) {
     if let Some(inside) = sql.strip_prefix('\'') {
         let after = after_quote(inside, '\'', true).unwrap_or_default();
@@ -47,7 +47,7 @@ fn is_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '$') || !c.is_ascii()
 }
 
-/// Returns the text after the closing quote, if there is one. A doubled quote doesn't close.
+/// Returns the text after the closing quote, if there is one. A doubled quote counts as an escaped quote.
 fn after_quote(inside: &str, quote: char, escapes: bool) -> Option<&str> {
     let mut chars = inside.char_indices().peekable();
     while let Some((i, c)) = chars.next() {

@@ -1,4 +1,4 @@
-//! Parses and writes times for options and the configuration file.
+//! Parses and formats durations for command-line options and the configuration file.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Cuts and pads text to a number of terminal cells. Bytes and characters don't count, because some are wider than one.
+//! Truncates and pads text. Widths are in terminal cells, not bytes or characters: a character can fill two cells.
 
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
@@ -19,7 +19,7 @@ pub fn fit(text: &str, cells: usize) -> String {
     pad(&format!("{head}…"), cells)
 }
 
-/// Fits text into `cells`, and cuts it in the middle. Names of workers and hosts often differ only at the end.
+/// Fits text into `cells` by cutting out the middle, because worker and host names often differ only at the end.
 pub fn fit_middle(text: &str, cells: usize) -> String {
     if width(text) <= cells {
         return pad(text, cells);
@@ -36,7 +36,7 @@ pub fn fit_middle(text: &str, cells: usize) -> String {
     pad(&format!("{head}…{tail}"), cells)
 }
 
-/// Aligns text on the right of `cells`.
+/// Right-aligns text in `cells`.
 pub fn pad_left(text: &str, cells: usize) -> String {
     format!("{}{text}", " ".repeat(cells.saturating_sub(width(text))))
 }
@@ -60,7 +60,7 @@ fn take<'a>(graphemes: impl Iterator<Item = &'a str>, cells: usize) -> String {
     out
 }
 
-/// Wraps text behind a head. The other lines are indented as far.
+/// Wraps text with a hanging indent: the first line starts with `head`, and the rest are indented by its width.
 pub fn hang(head: &str, text: &str, cells: usize) -> String {
     let indent = " ".repeat(width(head));
     let rows = wrap(text, cells.saturating_sub(width(head)));

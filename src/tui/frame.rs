@@ -1,4 +1,4 @@
-//! The lines at the top of every screen: where am I, the screens, and the verdict.
+//! The lines at the top of every screen: status line, tabs and headline.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ struct Part {
     is_address: bool,
 }
 
-/// From this difference on, the screen shows both clocks.
+/// If the local and server clocks differ by at least this much, the screen shows both.
 const CLOCKS_APART: TimeDelta = TimeDelta::seconds(10);
 
 fn full_address(ui: Ui<'_>) -> &str {
@@ -123,7 +123,7 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
     out
 }
 
-/// The time here, and the server's if it's another one: jobs, leases and samples have times by the server's clock.
+/// The local time, plus the server's if it differs, because jobs, leases and samples use the server's clock.
 fn clock(ui: Ui<'_>) -> Vec<Piece> {
     let mut out = vec![ui.piece(ui.app.clock(ui.now.wall), Role::Text)];
     let server = ui.app.server_now(ui.now);
@@ -206,7 +206,6 @@ fn worker(ui: Ui<'_>) -> Option<Vec<Piece>> {
     Some(vec![ui.piece(text, role)])
 }
 
-/// How old the numbers are.
 fn sample_age(ui: Ui<'_>) -> Option<Piece> {
     let (age, cost) = (ui.app.sample_age(ui.now)?.as_secs_f64(), &ui.app.sample()?.cost);
     Some(if ui.app.is_stale(ui.now) {
@@ -220,7 +219,7 @@ fn sample_age(ui: Ui<'_>) -> Option<Piece> {
     })
 }
 
-/// The screens by name. A mark shows where the first step against a problem leads.
+/// Draws the tabs. For each problem, the first screen that its runbook points to gets a mark.
 pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let problems = ui.app.problems(ui.now);
     let level = |screen| {
@@ -259,7 +258,7 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
 }
 
-/// Is work getting done, and if not, why?
+/// Draws the verdict: whether work is getting done, and if not, why.
 pub(super) fn draw_headline(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let d = ui.app.diagnosis(ui.now);
     let mut style = ui.style(Role::for_level(d.level));

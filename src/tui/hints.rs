@@ -1,4 +1,4 @@
-//! Key hints: the steps against a problem, and the most useful keys at the bottom of every screen.
+//! Key hints: runbook steps for the worst problem, and the most useful keys at the bottom of every screen.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -17,7 +17,7 @@ struct Hint<'a> {
     binding: &'a Binding,
     keys: String,
     word: &'a str,
-    /// The highest is left out first when room is short.
+    /// When space is tight, the hint with the highest rank is dropped first.
     rank: u8,
 }
 
@@ -27,7 +27,7 @@ impl Hint<'_> {
     }
 }
 
-/// Draws as many hints as fit behind `pieces`. A click on one presses its key.
+/// Draws `pieces`, followed by as many hints as fit. Clicking a hint presses its key.
 fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, mut hints: Vec<Hint<'_>>) {
     let room = usize::from(area.width).saturating_sub(paint::pieces_width(&pieces));
     while hints.iter().map(Hint::cells).sum::<usize>() > room {
@@ -45,8 +45,8 @@ fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, 
     paint::draw_line(buf, area.x, area.y, area.width, &pieces);
 }
 
-/// The keys of the steps against the worst problem. Returns whether there are any. A key that works on another screen comes
-/// with the key of that screen: `5 K end session`.
+/// Draws the keys for the worst problem's runbook steps, and returns whether there are any. A key that works on another
+/// screen is prefixed with that screen's key: `5 K end session`.
 pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
     let found = find(ui.app.diagnosis(ui.now).name);
     let resume: &[Action] = match ui.app.selected_pause() {
@@ -104,11 +104,11 @@ fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
     }
 }
 
-/// Whether the footer names the key.
+/// Whether the footer shows the key.
 fn is_offered(ui: Ui<'_>, binding: &Binding) -> bool {
     let app = ui.app;
     let is_useful = match binding.action {
-        // That screen has no list.
+        // The Wake-ups screen has no list.
         Action::Filter | Action::Sort => app.screen() != Screen::WakeUps,
         Action::NextList => {
             app.screen() == Screen::Overview || matches!(app.list(), List::Types | List::Causes)
@@ -118,7 +118,7 @@ fn is_offered(ui: Ui<'_>, binding: &Binding) -> bool {
         Action::ReleaseExpired => {
             app.sample().is_some_and(|s| s.counts.expired.value().is_none_or(|expired| *expired > 0))
         }
-        // the tabs show them
+        // the tabs already show the keys that switch screens
         action => action.screen().is_none(),
     };
     !binding.short.is_empty() && !binding.keys.is_empty() && is_useful && is_here(ui, binding)
@@ -162,7 +162,7 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     let hints = ui.app.keys().iter().filter(|b| is_offered(ui, b)).map(|b| footer_hint(ui, b)).collect();
     let why = ui.app.read_only().map(|why| {
-        // it must leave room for the keys
+        // the reason must leave room for the keys
         let why = shorten(&why, usize::from(area.width / 3));
         ui.piece(format!("read only: {why}  "), Role::Warn)
     });

@@ -54,7 +54,7 @@ pub fn draw(frame: &mut Frame<'_>, app: &App, now: Now, theme: &Theme) {
 pub fn draw_zones(frame: &mut Frame<'_>, app: &App, now: Now, theme: &Theme) -> Zones {
     let zones = RefCell::default();
     draw_all(frame, Ui { app, now, theme, zones: &zones });
-    // a dialog takes no clicks, so that nothing is confirmed by accident
+    // clicks are ignored while a dialog is open, so that nothing is confirmed by accident
     let zones = zones.into_inner();
     if app.dialog().is_some() { zones.without_clicks() } else { zones }
 }

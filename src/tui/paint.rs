@@ -14,18 +14,18 @@ use crate::text::{fit, fit_middle, width};
 
 pub(super) type Piece = (String, Style);
 
-/// Writes `text` at (x, y), at most `cells` wide; gives back the column after it.
+/// Writes `text` at (x, y), at most `cells` wide. Returns the column after the text.
 pub(super) fn draw_text(buf: &mut Buffer, x: u16, y: u16, cells: u16, text: &str, style: Style) -> u16 {
     if !buf.area.contains(Position::new(x, y)) {
         return x;
     }
     let cells = usize::from(cells.min(buf.area.right() - x));
-    // most texts fit, and they aren't copied
+    // avoid a copy in the common case where the text fits
     let text = if width(text) > cells { Cow::Owned(fit(text, cells)) } else { Cow::Borrowed(text) };
     buf.set_stringn(x, y, text, cells, style).0
 }
 
-/// Writes pieces one after the other within `cells`; gives back the column after them.
+/// Writes `pieces` side by side, at most `cells` wide in total. Returns the column after the last piece.
 pub(super) fn draw_line(buf: &mut Buffer, x: u16, y: u16, cells: u16, pieces: &[Piece]) -> u16 {
     let end = x.saturating_add(cells);
     let mut at = x;
@@ -57,7 +57,7 @@ pub(super) fn pieces_width(pieces: &[Piece]) -> usize {
     pieces.iter().map(|(t, _)| width(t)).sum()
 }
 
-/// A frame with a title; gives back the area inside, with an empty column at both sides.
+/// Draws a frame with a title. Returns the inner area, minus one column of padding on each side.
 pub(super) fn draw_padded_panel(
     ui: Ui<'_>,
     buf: &mut Buffer,
@@ -90,7 +90,7 @@ pub(super) fn draw_padded_panel(
     inner
 }
 
-/// Marks the selected row. Its texts keep their colours, and plain text gets one that fits the ground.
+/// Highlights the selected row. Coloured text keeps its colour; plain text gets the selection's foreground colour.
 pub(super) fn select(buf: &mut Buffer, row: Rect, style: Style) {
     for at in row.intersection(buf.area).positions() {
         let cell = &mut buf[at];
@@ -113,7 +113,7 @@ pub(super) fn clear(buf: &mut Buffer, area: Rect) {
     }
 }
 
-/// Replaces everything beyond ASCII: frames and symbols by similar characters, other text by `?`.
+/// Replaces non-ASCII characters: frames and symbols with lookalikes, other text with `?`.
 pub(super) fn to_ascii(buf: &mut Buffer) {
     for cell in buf.content.iter_mut().filter(|cell| !cell.symbol().is_ascii()) {
         let symbol = ascii_for(cell.symbol());

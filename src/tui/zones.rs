@@ -9,9 +9,9 @@ use super::state::lists::List;
 pub struct Zones {
     /// Area, first visible row and length of each list.
     lists: Vec<(List, Rect, usize, usize)>,
-    /// Heads of columns, keys in the footer, tabs.
+    /// Column headers, key hints and tabs.
     spots: Vec<(Rect, Msg)>,
-    /// Where the text of the open popup ends: nothing more appears below this first row.
+    /// The open popup's maximum scroll offset, in rows.
     pub last_top: usize,
 }
 

@@ -5,15 +5,15 @@ use std::time::{Duration, Instant};
 use crate::model::BudgetState;
 use crate::queue::Load;
 
-/// The server is under load if half of the claims take longer than this. A single slow one has other reasons: it waited
-/// for a lock, or read index entries that an old snapshot keeps.
+/// The server is under load if the median claim takes longer than this. A single slow claim has other causes: it waited
+/// for a lock, or read dead index entries that an old snapshot keeps.
 const CLAIM_MS: f64 = 100.0;
-/// Or if more than this share of its connections is in use.
+/// The server is under load if more than this share of its connections is in use.
 const CONNECTIONS: f64 = 0.80;
-/// Or if the notification queue is fuller than this.
+/// The server is under load if the notification queue is fuller than this.
 const QUEUE_USAGE: f64 = 0.10;
 
-/// Allows `limit` jobs per window. After that, the load decides whether to go on at once.
+/// Allows `limit` jobs per window. After that, the server's load decides whether the next window opens early.
 #[derive(Debug)]
 pub(super) struct Budget {
     limit: Option<u64>,
@@ -44,7 +44,7 @@ impl Budget {
     }
 
     /// Decides what to do after the budget is spent: open a new window at once, or wait for the end of this one.
-    /// Returns the reason, or `None` if the worker waits already.
+    /// Returns the reason, or `None` if the worker is already waiting.
     pub(super) fn decide(&mut self, load: &Load, claim_ms: Option<f64>, now: Instant) -> Option<String> {
         match find_overload(load, claim_ms) {
             None => {
@@ -57,7 +57,7 @@ impl Budget {
         }
     }
 
-    /// Waits for the end of the window. Returns the reason the first time.
+    /// Pauses claims until the window ends. Returns `why`, or `None` if the worker is already waiting.
     pub(super) fn wait(&mut self, why: String) -> Option<String> {
         let first = self.state != BudgetState::Waiting;
         self.state = BudgetState::Waiting;
@@ -72,7 +72,6 @@ impl Budget {
         self.state
     }
 
-    /// Time since the window was opened.
     pub(super) fn age(&self, now: Instant) -> Duration {
         now.duration_since(self.opened)
     }

@@ -10,12 +10,12 @@ use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEven
 use crate::postgres::{Backoff, Error};
 use crate::queue::{self, Claim, ClaimRequest, Earliest, JobFilter, Mark};
 
-/// How far to claim ahead: only jobs that a handler will probably start within this time and within this part of their
-/// lease. Otherwise another worker could start them sooner.
+/// A job is claimed ahead only if a handler will probably start it within `AHEAD` and within 1/`AHEAD_OF_LEASE` of its
+/// lease. Otherwise another worker could start it sooner.
 const AHEAD: Duration = Duration::from_secs(1);
 const AHEAD_OF_LEASE: u32 = 10;
 
-/// How long claims skip a type that the handler doesn't know, and how many such types.
+/// How long claims skip a job type that the handler doesn't know.
 const SKIP_TYPE: Duration = Duration::from_secs(300);
 const MOST_SKIPPED: usize = 1000;
 
@@ -31,7 +31,7 @@ impl Run {
             let requested: usize = self.served.iter().map(ServedQueue::requested_jobs).sum();
             let s = self.setup.settings;
             let room = self.room().saturating_sub(requested);
-            // While jobs are in stock, there's time to wait until a whole batch fits.
+            // While jobs are waiting for a handler or being claimed, there's time to wait until a whole batch fits.
             let has_stock = requested + self.inflight.waiting() > 0;
             if room == 0 || (has_stock && room < s.batch) {
                 return;
@@ -65,8 +65,8 @@ impl Run {
         (0..n).map(|i| (self.turn + i) % n).find(|i| self.served[*i].can_send_claim())
     }
 
-    /// How many more jobs to claim: as many as handlers can take, and some ahead. Results that can't be recorded take
-    /// up room, too, so that they don't pile up.
+    /// How many more jobs to claim: one per free handler, plus some ahead. Unrecorded results count toward an overall
+    /// limit, so that they don't pile up.
     fn room(&self) -> usize {
         let s = self.setup.settings;
         let stock = 2 * s.batch * self.slots.len();
@@ -95,10 +95,10 @@ impl Run {
         let is_paused = served.paused.iter().any(String::is_empty);
         let unknown = served.unknown_types.iter().map(|(job_type, _)| job_type);
         let which = JobFilter {
-            // a claim of no types brings nothing
+            // An empty list of types matches no job.
             types: if is_paused { Some(Vec::new()) } else { (!types.is_empty()).then(|| types.to_vec()) },
             except: unknown.chain(&served.paused).cloned().collect(),
-            // Small jobs don't wait behind large ones.
+            // While large payloads are queued, claim only small jobs, so that they aren't held up.
             only_small: self.inflight.has_large(),
         };
         let request = ClaimRequest::new(&self.setup.name, limit, self.setup.settings.lease);
@@ -162,7 +162,7 @@ impl Run {
         if taken > 0 {
             self.take_jobs(&sent, claim);
         }
-        // Another claim at once is only worth it if there's enough to take.
+        // Claiming again right away only pays off if this claim was at least half full.
         if 2 * taken < sent.request.limit {
             self.check_next_due(id, &sent, taken > 0, took);
         }
@@ -191,7 +191,7 @@ impl Run {
             served.stats.counters.found_timed += timed as i64;
         }
         if let Some(first) = claim.jobs.first() {
-            // The server has set the expiry when it claimed the jobs.
+            // The expiry minus the lease length is the time of the claim, by the server's clock.
             let claimed_at =
                 first.expires.filter(|_| !first.timed && !first.was_expired).map(|end| end - lease);
             served.moments.add(
@@ -209,7 +209,7 @@ impl Run {
         }
         for mut job in claim.jobs {
             job.reason = Some(reason);
-            // This worker may have lost its own lease of the job, and has now claimed it again.
+            // This worker may have lost its lease on the job and now claimed the job again.
             let before = self.inflight.get(&(at, job.id.clone())).map(|job| &job.stage);
             let is_done = matches!(before, Some(Stage::Ended(Ok(()))));
             if is_done {
@@ -257,7 +257,7 @@ impl Run {
         }
     }
 
-    /// After a claim that brought few jobs or none: finds out whether the queue is empty or others hold the jobs.
+    /// Sends the head check after a claim returned few jobs or none: is nothing due, or are the due jobs locked?
     fn check_next_due(&mut self, id: SessionId, sent: &SentClaim, got_jobs: bool, claim_took: Duration) {
         let at = sent.queue;
         let served = &mut self.served[at];
@@ -267,7 +267,7 @@ impl Run {
         if sent.request.from != Mark::HEAD && scan.thorough {
             served.late_looks.request_head(Instant::now());
         }
-        // If another claim is under way or about to be sent, that one decides.
+        // If another claim is in flight or about to be sent, leave the head check to that claim.
         let is_last = served.claims.is_empty() && !served.must_claim_again(Instant::now());
         let Some((id, session)) = self.slots[id.slot].live().filter(|_| is_last) else {
             if !got_jobs {
@@ -286,7 +286,7 @@ impl Run {
         });
     }
 
-    /// Ends the scan if nothing is due, or if others hold what is due.
+    /// Ends the scan if no job is due. Postpones the scan if other sessions have locked the due jobs.
     pub(super) fn head_checked(
         &mut self,
         id: SessionId,
@@ -303,7 +303,7 @@ impl Run {
             Ok(Earliest::DueNow) if check.got_jobs => {
                 (ClaimOutcome::Got, served.end_scan(Some(Duration::ZERO)))
             }
-            // The job may have become due since the claim. Others hold it only if a second claim misses it, too.
+            // The job may have become due since the claim. Assume it's locked only if a second claim misses it, too.
             Ok(Earliest::DueNow) if served.take_empty_claim_retry() => (ClaimOutcome::Empty, None),
             Ok(Earliest::DueNow) => (ClaimOutcome::Contended, served.postpone_scan(now + CONTENDED_PAUSE)),
             Ok(Earliest::In(pause)) => (ClaimOutcome::Empty, served.end_scan(Some(pause))),
@@ -325,8 +325,8 @@ impl Run {
         self.emit(WorkerEvent::Drained { queue, reason: scan.reason, jobs: scan.jobs });
     }
 
-    /// Reports that the worker has recovered from the loss of its listen session. That's when every queue has answered a
-    /// claim that was sent afterwards. A backlog may take much longer.
+    /// Reports recovery from a lost listen session, once a claim sent after the reconnect has succeeded on every queue.
+    /// Draining the backlog may take much longer.
     fn report_recovery(&mut self, sent: &SentClaim, jobs: u64) {
         let Some(reconnect) = self.reconnect.as_mut().filter(|r| sent.sent_at >= r.back_at) else { return };
         reconnect.jobs += jobs;
@@ -344,7 +344,7 @@ impl Run {
 
     fn claim_failed(&mut self, id: SessionId, at: usize, error: &Error, took: Duration) {
         let served = &mut self.served[at];
-        // It may have been the claim from the head. After a slow one, the next waits for its turn.
+        // The failed claim may have been the lookback from the head, so repeat that (rate-limited after a timeout).
         if matches!(error, Error::Deadline(_)) {
             served.late_looks.request(Instant::now(), true);
         } else {

@@ -1,13 +1,13 @@
-//! Combines wake-ups that arrive shortly after each other into one scan.
+//! Combines wake-ups that arrive in quick succession into one scan.
 
 use std::time::{Duration, Instant};
 
-/// If the window lies in this range, jitter doesn't move the wait out of it.
+/// If the window is within `LEAST..=MOST`, the jittered wait is clamped to that range.
 const LEAST: Duration = Duration::from_millis(100);
 const MOST: Duration = Duration::from_millis(300);
 
-/// A wake-up starts a short wait, and all that arrive until its end share one scan. More wake-ups don't extend the
-/// wait. So even a storm of them neither delays the scan nor causes more than one per wait.
+/// The first wake-up starts a short wait, and all wake-ups during that wait share one scan. They don't extend the wait,
+/// so even a storm of wake-ups neither delays the scan nor causes extra scans.
 #[derive(Debug)]
 pub(super) struct Debounce {
     window: Duration,
@@ -27,8 +27,8 @@ impl Debounce {
         Self { window, eager, pending: None, last_scan: None }
     }
 
-    /// Takes a wake-up. `jitter` (0 to 1) makes the wait 0.5 to 1.5 windows long, so that workers which share a wake-up
-    /// don't all claim at the same moment.
+    /// Registers a wake-up. `jitter` (0 to 1) makes the wait 0.5 to 1.5 windows long, so that workers that get the same
+    /// wake-up don't all claim at once.
     pub(super) fn wake_up(&mut self, now: Instant, jitter: f64) {
         if self.pending.is_some() {
             return;
@@ -42,12 +42,12 @@ impl Debounce {
         self.pending = Some(Pending { first: now, due });
     }
 
-    /// When to scan for the waiting wake-up.
+    /// When to scan for the pending wake-up.
     pub(super) fn due(&self) -> Option<Instant> {
         self.pending.map(|p| p.due)
     }
 
-    /// Moves a scan that is due at `at`, so that it doesn't begin right after another one.
+    /// Delays a scan that is due at `at` until at least one window after the previous scan began.
     pub(super) fn not_before(&self, at: Instant) -> Instant {
         self.last_scan.map_or(at, |last| at.max(last + self.window))
     }
@@ -56,7 +56,7 @@ impl Debounce {
         self.pending.is_some_and(|p| p.due <= now)
     }
 
-    /// Notes that a scan begins, for any reason. Returns when the wake-up arrived that it answers.
+    /// Records that a scan begins, for any reason. Clears the pending wake-up and returns when it arrived.
     pub(super) fn scanned(&mut self, now: Instant) -> Option<Instant> {
         self.last_scan = Some(now);
         self.pending.take().map(|p| p.first)

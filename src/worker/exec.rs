@@ -50,7 +50,7 @@ pub enum ExecError {
 /// | exit status | meaning |
 /// |---|---|
 /// | 0 | The job is done. |
-/// | 75 | The job is put off. The attempt doesn't count. |
+/// | 75 | The job is deferred. The attempt doesn't count. |
 /// | 76 | The command doesn't know this type of job, and leaves it to other workers. |
 /// | any other, or a signal | The attempt failed. The end of standard error is stored as the error. |
 ///
@@ -66,7 +66,7 @@ pub struct Exec {
 }
 
 impl Exec {
-    /// Takes a program, by its path or found on the PATH, and its arguments.
+    /// Creates a handler that runs `program` with `args`. `program` is a path, or a name to find on the PATH.
     ///
     /// # Errors
     /// If the program doesn't exist, or this user may not run it.
@@ -84,12 +84,12 @@ impl Exec {
     /// Checks that the program still exists and may be run.
     ///
     /// # Errors
-    /// As [`Exec::new`].
+    /// If the program doesn't exist, or this user may not run it.
     pub fn check(&self) -> Result<(), ExecError> {
         find_program(self.program.as_os_str()).map(drop)
     }
 
-    /// Program and arguments as text for people. Control characters are removed, and words with spaces are quoted.
+    /// The program and its arguments, for display. Control characters are removed, and words with spaces are quoted.
     pub fn command_line(&self) -> String {
         let words =
             std::iter::once(self.program.as_os_str()).chain(self.args.iter().map(OsString::as_os_str));
@@ -101,7 +101,7 @@ impl Exec {
         words.collect::<Vec<_>>().join(" ")
     }
 
-    /// How many commands run. A command counts until its whole process group has ended.
+    /// How many commands are running. A command counts until its whole process group has exited.
     pub fn running(&self) -> usize {
         self.groups.len()
     }
@@ -117,7 +117,7 @@ impl Exec {
         let number = |n: Option<i64>| n.map(|n| n.to_string());
         for (name, value) in [
             ("PGWAKE_QUEUE", Some(job.queue.clone())),
-            // the name of PGWAKE_QUEUE until the first release
+            // The pre-release name of PGWAKE_QUEUE.
             ("PGWAKE_LEDGER", Some(job.queue.clone())),
             ("PGWAKE_JOB_ID", Some(job.id.clone())),
             ("PGWAKE_JOB_TYPE", Some(job.job_type.clone())),
@@ -129,7 +129,7 @@ impl Exec {
         ] {
             match value {
                 Some(value) => command.env(name, value),
-                // pgwake may itself run in a command of another worker, and inherit its value.
+                // If another worker's command started this pgwake, the variable may be inherited from that job.
                 None => command.env_remove(name),
             };
         }
@@ -202,7 +202,7 @@ fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), Ha
     Err(HandlerError::new(with_stderr(&how, tail)))
 }
 
-/// Adds the end of standard error to a text, at most as much as the queue stores.
+/// Appends the tail of standard error to `what`, truncated to the length that the queue stores.
 fn with_stderr(what: &str, tail: &Tail) -> String {
     let bytes: Vec<u8> = tail.lock().iter().copied().collect();
     // The tail may begin in the middle of a character.
@@ -213,7 +213,7 @@ fn with_stderr(what: &str, tail: &Tail) -> String {
     }
 }
 
-/// Puts the job off, because the command could be started before. It only fails if its own values don't fit.
+/// Defers the job, since the program was runnable earlier. Oversized or invalid job values fail the attempt instead.
 fn start_error(program: &Path, error: &std::io::Error) -> HandlerError {
     let text = format!("{} could not be started: {error}", program.display());
     match error.kind() {

@@ -31,8 +31,8 @@ impl HandlerError {
         Self { text: text.into(), kind: Kind::Failed }
     }
 
-    /// The job can't be done now, for a reason outside it. It's due again after the back-off, and the attempt doesn't
-    /// count.
+    /// Defers the job, because something external keeps it from running now. It's due again after the back-off, and the
+    /// attempt doesn't count.
     pub fn later(text: impl Into<String>) -> Self {
         Self { text: text.into(), kind: Kind::Later }
     }
@@ -43,7 +43,7 @@ impl HandlerError {
         Self { text: text.into(), kind: Kind::UnknownType }
     }
 
-    /// Whether the attempt doesn't count.
+    /// Whether the job is deferred, so that the attempt doesn't count. Also true for an unknown job type.
     pub fn is_later(&self) -> bool {
         self.kind != Kind::Failed
     }
@@ -60,27 +60,27 @@ impl HandlerError {
 /// on another machine. Use [`Job::idempotency_key`] to apply its effects only once. The future is dropped when the
 /// lease is lost or the grace time at shutdown is over. A panic counts as a failed attempt.
 pub trait Handler: Send + Sync + 'static {
-    /// Handles one job. `Ok` marks it done; an error records a failed attempt or puts the job off.
+    /// Handles one job. `Ok` marks it done; an error records a failed attempt or defers the job.
     fn handle(&self, job: Job) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// The types of jobs it handles. The worker claims no others. Empty: all types.
+    /// The job types that this handler supports. The worker claims only these. Empty means all types.
     fn types(&self) -> &[String] {
         &[]
     }
 
-    /// Whether it only pretends to work. Such a handler only runs on queues that are marked as scratch.
+    /// Whether this handler only pretends to work. If so, it only runs on queues that are marked as scratch.
     fn is_practice(&self) -> bool {
         false
     }
 
-    /// Waits until everything has ended that dropped futures left running, such as processes. The worker calls this at
-    /// shutdown, before it gives unfinished jobs back.
+    /// Waits until anything that cancelled handlers left running, such as child processes, has exited. The worker calls
+    /// this at shutdown, before it gives unfinished jobs back.
     fn wait_for_leftovers(&self) -> impl Future<Output = ()> + Send {
         std::future::ready(())
     }
 }
 
-/// A [`Handler`] of any type, so that the worker needn't be compiled for each.
+/// A type-erased [`Handler`], so that the worker isn't compiled once per handler type.
 pub(super) trait AnyHandler: Send + Sync {
     fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>>;
     fn types(&self) -> &[String];
@@ -118,7 +118,7 @@ pub enum Practice {
     },
 }
 
-/// The part of a payload that `simulate` reads.
+/// The payload fields that `Practice::Simulate` reads.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Script {

@@ -16,12 +16,12 @@ pub(super) type Key = (usize, String);
 
 #[derive(Debug)]
 pub(super) enum Stage {
-    /// Waits for a handler, or for its payload.
+    /// The job is waiting for a handler, or for its payload.
     Waiting,
-    /// Its payload is being fetched.
+    /// The job's payload is being fetched.
     Fetching(AbortHandle),
     Running(AbortHandle),
-    /// Its result isn't recorded yet.
+    /// The job's result isn't recorded yet.
     Ended(Result<(), HandlerError>),
 }
 
@@ -41,27 +41,27 @@ pub(super) struct ClaimedJob {
     /// Attempt number, for the back-off.
     pub attempt: i64,
     pub renew_at: Instant,
-    /// Work on the job stops here, a little before another worker can take it.
+    /// When work on the job must stop, shortly before another worker can claim it.
     pub stop_at: Instant,
     pub stage: Stage,
-    /// Until its handler starts.
+    /// `None` once the handler has started.
     job: Option<Box<Job>>,
-    /// The statement that records its result is under way.
+    /// The statement that records the result is in flight.
     is_recording: bool,
-    /// The server refused its result.
+    /// The server refused to record the result.
     is_refused: bool,
-    /// Its result was sent and no answer came, so it may be recorded.
+    /// The result was sent but no response arrived, so it may or may not have been recorded.
     pub unanswered: bool,
     /// Size of a payload that was fetched separately.
     fetched_bytes: usize,
 }
 
 impl ClaimedJob {
-    /// When its lease needs attention. A result is sent even after the lease has expired, because the token shows
-    /// whether another worker has taken the job.
+    /// When to next renew the lease or stop the job. A result is sent even after the lease has expired, because the
+    /// token shows whether another worker has claimed the job.
     fn next_deadline(&self) -> Instant {
         match self.stage {
-            // The answer comes within a deadline, and says more than a renewal.
+            // Wait for the result's response: it has a deadline, and it also shows whether the lease was still held.
             Stage::Ended(_) if self.is_recording => {
                 self.renew_at.max(Instant::now() + Duration::from_millis(500))
             }
@@ -78,7 +78,7 @@ pub(super) fn cleanup_time(lease: Duration) -> Duration {
     (lease / 4).min(Duration::from_secs(2))
 }
 
-/// How long work may go on after the lease was requested. Some time is left over, because timers can be late.
+/// How long work may continue after the lease was requested. Leaves a margin, because timers can fire late.
 fn usable(lease: Duration) -> Duration {
     lease - cleanup_time(lease) * 5 / 4
 }
@@ -90,10 +90,10 @@ pub(super) struct InFlight {
     queue: VecDeque<Key>,
     /// Jobs whose payload must still be fetched.
     large: VecDeque<Key>,
-    /// Jobs whose result should be recorded, and since when the first of them waits.
+    /// Jobs whose result is ready to be recorded. The oldest has been waiting since `ended_since`.
     ended: Vec<Key>,
     ended_since: Option<Instant>,
-    /// Jobs whose result couldn't be recorded, and since when the first of them waits for another try.
+    /// Jobs whose result must be sent again. The oldest has been waiting since `retries_since`.
     retries: Vec<Key>,
     retries_since: Option<Instant>,
     /// No lease needs attention before this.
@@ -102,7 +102,7 @@ pub(super) struct InFlight {
     pub(super) first_stop: Option<Instant>,
 }
 
-/// How long this machine has slept since it started. pgwake reads this only on Linux.
+/// How long this machine has been suspended since boot. Always zero except on Linux.
 pub(crate) fn time_asleep() -> Duration {
     #[cfg(target_os = "linux")]
     {
@@ -129,7 +129,6 @@ impl InFlight {
         !self.large.is_empty()
     }
 
-    /// Jobs that wait for a handler.
     pub(super) fn waiting(&self) -> usize {
         self.queue.len()
     }
@@ -146,7 +145,7 @@ impl InFlight {
         self.jobs.iter().filter(move |((at, _), _)| *at == queue).map(|((_, id), job)| (id.as_str(), job))
     }
 
-    /// Adds a job whose claim was sent at `sent`. If it `is_done` already, only that must be recorded.
+    /// Adds a job whose claim was sent at `sent`. With `is_done`, the job is recorded as done without running again.
     pub(super) fn insert(&mut self, queue: usize, job: Job, sent: Instant, lease: Duration, is_done: bool) {
         let key = (queue, job.id.clone());
         let claimed = ClaimedJob {
@@ -178,7 +177,7 @@ impl InFlight {
         if job.is_payload_missing { &mut self.large } else { &mut self.queue }.push_back(key);
     }
 
-    /// Fetches the next payload, unless another one is being fetched or those in memory take `most` bytes already.
+    /// Starts fetching the next payload, unless a fetch is in flight or fetched payloads already use `most` bytes.
     pub(super) fn fetch_next(&mut self, most: usize, start: impl FnOnce(Key, String) -> AbortHandle) {
         let in_memory = |job: &&ClaimedJob| matches!(job.stage, Stage::Waiting | Stage::Running(_));
         let bytes = self.jobs.values().filter(in_memory).map(|job| job.fetched_bytes).sum::<usize>();
@@ -191,7 +190,7 @@ impl InFlight {
         }
     }
 
-    /// Adds the payload that was fetched. The job waits for a handler now.
+    /// Stores a fetched payload and queues the job for a handler.
     pub(super) fn set_payload(&mut self, key: Key, token: &str, payload: String) {
         let Some(claimed) = self.get_claim(&key, token) else { return };
         let Some(job) = &mut claimed.job else { return };
@@ -238,7 +237,7 @@ impl InFlight {
         self.remove(key)
     }
 
-    /// Notes how a job ended, unless it was claimed again under another token.
+    /// Stores a job's result, unless the job was claimed again under another token.
     pub(super) fn set_ended(
         &mut self,
         key: Key,
@@ -253,7 +252,7 @@ impl InFlight {
         }
     }
 
-    /// How many results wait to be recorded, and since when. That includes those whose next try is due.
+    /// How many results are waiting to be recorded, and since when. Includes results that are due for a retry.
     pub(super) fn results_to_record(&mut self, now: Instant) -> Option<(usize, Instant)> {
         if let Some(since) = self.retries_since.take_if(|since| *since + RETRY_PAUSE <= now) {
             self.ended.append(&mut self.retries);
@@ -284,7 +283,7 @@ impl InFlight {
         taken
     }
 
-    /// Notes that a result wasn't recorded. It's sent again after a pause, together with others that wait for that.
+    /// Queues a result that couldn't be recorded. All such results are sent again together after a pause.
     pub(super) fn record_again(&mut self, key: Key, token: &str, is_unanswered: bool) {
         let Some(claimed) = self.get_claim(&key, token).filter(|job| job.is_recording) else { return };
         claimed.is_recording = false;
@@ -293,7 +292,7 @@ impl InFlight {
         self.retries_since.get_or_insert_with(Instant::now);
     }
 
-    /// Leases went on while the machine slept, but [`Instant`] stood still.
+    /// Moves deadlines earlier after the machine was suspended: leases kept running, but [`Instant`] stood still.
     pub(super) fn add_sleep(&mut self, slept: Duration) {
         for job in self.jobs.values_mut() {
             let earlier = |at: Instant| at.checked_sub(slept).unwrap_or_else(Instant::now);
@@ -306,7 +305,7 @@ impl InFlight {
         self.leases_at.is_some_and(|at| at <= now)
     }
 
-    /// Jobs that have waited for a handler for a third of their lease. Those whose payload was fetched separately stay.
+    /// Jobs that have waited a third of their lease for a handler, except jobs whose payload was fetched separately.
     pub(super) fn waiting_long(&self, queue: usize, now: Instant) -> impl Iterator<Item = Giveback> {
         let waits = move |job: &ClaimedJob| {
             matches!(job.stage, Stage::Waiting) && job.renew_at <= now && job.fetched_bytes == 0
@@ -344,7 +343,7 @@ impl InFlight {
         self.jobs.iter().filter(|(_, job)| is_over(job)).map(|(key, _)| key.clone()).collect()
     }
 
-    /// Notes that a lease was renewed by a statement that was sent at `sent`.
+    /// Extends a job's deadlines after a renewal. `sent` is when the renewal statement was sent.
     pub(super) fn set_renewed(&mut self, key: &Key, sent: Instant, lease: Duration) {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.renew_at = sent + lease / 3;
@@ -352,15 +351,15 @@ impl InFlight {
         }
     }
 
-    /// Notes that a lease couldn't be renewed: the next try is in a second.
+    /// Schedules a failed renewal to be retried in one second.
     pub(super) fn renew_again(&mut self, key: &Key) {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.renew_at = Instant::now() + Duration::from_secs(1);
         }
     }
 
-    /// Lets the lease of a job end, because the server refuses its result. Otherwise such jobs would take up all places of the
-    /// worker. Returns `false` if renewing had already stopped.
+    /// Lets a job's lease expire because the server refuses its result. Otherwise such jobs would use up the worker's
+    /// capacity. Returns `false` if renewal had already stopped.
     pub(super) fn stop_renewing(&mut self, key: &Key) -> bool {
         self.jobs.get_mut(key).is_some_and(|job| !std::mem::replace(&mut job.is_refused, true))
     }

@@ -1,28 +1,28 @@
-//! When to look for expired leases and for late commits, which are transactions that end long after their jobs were due. Claims
-//! normally take waiting jobs from the mark on, close to the last claimed job, and miss these.
+//! Schedules lookbacks: claims that catch expired leases and late commits (transactions that commit long after their
+//! jobs were due). Normal claims miss both: they take only waiting jobs, starting at the mark (defined in `scan.rs`).
 
 use std::time::{Duration, Instant};
 
 use crate::queue::Mark;
 
-/// Each kind of look may take this part of the time (1/5).
+/// Each lookback may use at most 1/`SHARE` of the time.
 const SHARE: u32 = 5;
-/// Claims that take longer than this are slow.
+/// A lookback from the head counts as slow if it takes longer than this.
 const SLOW: Duration = Duration::from_millis(1);
 
-/// A claim that also takes jobs whose lease expired, and usually starts below the mark.
+/// A lookback: a claim that also takes jobs whose lease expired, and usually starts below the mark.
 #[derive(Debug)]
 struct Look {
-    /// How far below the mark it starts; `None` at the head of the due order.
+    /// How far below the mark the claim starts. `None` starts at the head of the due order.
     back: Option<Duration>,
     due: Option<Instant>,
     not_before: Instant,
-    /// How long the server took for the last one.
+    /// How long this lookback last took on the server.
     took: Duration,
 }
 
-/// Looks that go further and further back. An old snapshot keeps dead index entries, so a look from the head may take long.
-/// Shorter ones find most late commits in the meantime.
+/// Lookbacks of increasing range. An old snapshot keeps dead index entries, so the lookback from the head can be slow.
+/// The shorter lookbacks find most late commits in the meantime.
 #[derive(Debug)]
 pub(super) struct LateLooks([Look; 4]);
 
@@ -32,8 +32,8 @@ impl LateLooks {
         Self(backs.map(|back| Look { back, due: None, not_before: now, took: Duration::ZERO }))
     }
 
-    /// Asks for a look for expired leases and, with `below_mark`, for jobs that were committed late. Each look starts when its
-    /// share of the time allows.
+    /// Requests a lookback for expired leases and, with `below_mark`, the lookbacks for late commits. Each becomes due
+    /// as soon as its rate limit (`SHARE`) allows.
     pub(super) fn request(&mut self, now: Instant, below_mark: bool) {
         let looks = if below_mark { 4 } else { 1 };
         for look in &mut self.0[..looks] {
@@ -41,7 +41,7 @@ impl LateLooks {
         }
     }
 
-    /// Makes the look from the head due, whatever it costs.
+    /// Makes the lookback from the head due now, ignoring its rate limit.
     pub(super) fn request_head(&mut self, now: Instant) {
         self.0[3].due = Some(now);
     }
@@ -50,7 +50,7 @@ impl LateLooks {
         self.0.iter().filter_map(|look| look.due).min()
     }
 
-    /// The furthest look that is due, and where it starts. It replaces the shorter ones.
+    /// Starts the longest lookback that is due, which covers the shorter ones. Returns its index and start position.
     pub(super) fn start(&mut self, now: Instant, mark: Mark) -> Option<(usize, Mark)> {
         let furthest = self.0.iter().rposition(|look| look.due.is_some_and(|at| at <= now))?;
         self.0[..=furthest].iter_mut().for_each(|look| look.due = None);
@@ -63,7 +63,7 @@ impl LateLooks {
         look.not_before = sent_at + took * SHARE;
     }
 
-    /// Whether scans start at the mark, so that new jobs don't wait for a slow look from the head.
+    /// Whether the last lookback from the head was slow. If so, scans start at the mark, so that new jobs don't wait.
     pub(super) fn is_head_slow(&self) -> bool {
         self.0[3].took > SLOW
     }

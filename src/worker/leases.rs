@@ -1,4 +1,4 @@
-//! Keeps the leases of claimed jobs, and gives back jobs of claims whose answer got lost.
+//! Renews the leases of claimed jobs, and undoes claims whose response was lost.
 
 use std::time::{Duration, Instant};
 
@@ -18,8 +18,8 @@ const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(3);
 
 impl Run {
-    /// Renews each lease after a third of its length, or gives the job back if it still waits. A job whose lease is lost is
-    /// stopped.
+    /// Renews each lease after a third of its length, or gives the job back if it hasn't started. Stops jobs whose
+    /// lease is lost.
     pub(super) async fn renew_leases(&mut self, now: Instant) {
         if !self.inflight.leases_due(now) {
             return;
@@ -42,7 +42,7 @@ impl Run {
                     for id in renewed.recorded {
                         self.inflight.set_renewed(&(at, id), sent, lease);
                     }
-                    // The token decides whether a result still counts.
+                    // Keep finished jobs: their result still counts if the token matches.
                     let has_ended = |id: &String| {
                         self.inflight.get(&(at, id.clone())).is_some_and(|job| job.stage.has_ended())
                     };
@@ -70,7 +70,7 @@ impl Run {
     }
 
     /// Gives back jobs that have waited for a third of their lease: the handlers are slower than expected, and another worker
-    /// may be free. Without a token, that would cost the jobs an attempt.
+    /// may be free. Skips tables without a token column, where giving a job back would cost it an attempt.
     async fn give_back_waiting(&mut self, now: Instant) {
         let Some((_, session)) = self.session() else { return };
         for at in 0..self.served.len() {
@@ -89,13 +89,13 @@ impl Run {
         }
     }
 
-    /// Stops jobs whose lease is over by the clock of this machine.
+    /// Stops jobs whose lease has run out by this machine's clock.
     pub(super) fn stop_overdue(&mut self) {
         let slept = time_asleep().saturating_sub(self.asleep);
         if slept > Duration::from_millis(100) {
             self.asleep += slept;
             self.inflight.add_sleep(slept);
-            // Claims under way are as old.
+            // Claims in flight were sent before the machine slept, so their leases may have expired, too.
             self.drop_sessions();
             self.undo_claims();
         }
@@ -109,7 +109,7 @@ impl Run {
         }
     }
 
-    /// Stops a job whose lease is lost; `what` was tried with it.
+    /// Stops a job whose lease is lost. `what` names the step that failed, such as "renew".
     pub(super) fn stop_lost(&mut self, at: usize, id: &str, what: &str) {
         if let Some(job) = self.inflight.remove(&(at, id.to_owned())) {
             self.report_lost(at, id, &job, what);
@@ -117,7 +117,7 @@ impl Run {
     }
 
     /// Counts and reports a lost lease. No other worker can take the job before the lease expires. So if the lease is
-    /// gone earlier, and a result was sent but not answered, then that result was recorded.
+    /// gone earlier and a result was sent without a response, that result must have been recorded.
     pub(super) fn report_lost(&mut self, at: usize, id: &str, job: &ClaimedJob, what: &str) {
         let served = &mut self.served[at];
         let counters = &mut served.stats.counters;
@@ -141,7 +141,7 @@ impl Run {
         self.served.iter().any(|s| !s.claims.is_empty() || s.undoing > 0)
     }
 
-    /// Undoes all claims that are under way.
+    /// Undoes all claims that are in flight.
     pub(super) fn undo_claims(&mut self) {
         let open: Vec<_> = self.served.iter_mut().flat_map(|s| std::mem::take(&mut s.claims)).collect();
         for sent in open {
@@ -149,7 +149,7 @@ impl Run {
         }
     }
 
-    /// Gives back the jobs that a claim took, or may yet take. Its answer isn't waited for any more.
+    /// Abandons a claim's response, and gives back the jobs that the claim took or may still take.
     pub(super) fn undo_claim(&mut self, sent: SentClaim) {
         let at = sent.queue;
         self.served[at].undoing += 1;
@@ -177,7 +177,7 @@ impl Run {
     }
 }
 
-/// Tries until the claim certainly holds no jobs, or its leases have expired. Returns how many jobs were given back.
+/// Retries until the claim is known to hold no jobs, or its leases have expired. Returns how many jobs were given back.
 async fn undo(setup: &Setup, queue: &Queue, lost: &LostClaim) -> u64 {
     let mut session = None;
     let mut pause = FIRST_PAUSE;

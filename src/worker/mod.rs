@@ -1,6 +1,6 @@
 //! The worker: claims jobs after each wake-up until none is due, and runs a handler for each.
 //!
-//! A wake-up is only a reason to look. Scans at regular intervals find jobs whose wake-up got lost.
+//! A wake-up is only a hint to check the table. Periodic fallback scans find jobs whose wake-up got lost.
 //!
 //! ```text
 //! connect (back-off with jitter) → LISTEN, committed → scan(startup)
@@ -66,7 +66,7 @@ pub struct Setup {
     pub until_empty: bool,
 }
 
-/// Jobs that a worker handled from its start to its end, by their outcome.
+/// Job counts over a worker's lifetime, by outcome.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Summary {
     /// Jobs that were done.
@@ -75,7 +75,7 @@ pub struct Summary {
     pub failed: i64,
     /// Jobs whose lease was lost, for example to another worker after it expired.
     pub lost: i64,
-    /// How often jobs were put off without counting the attempt.
+    /// How many times jobs were deferred without counting the attempt.
     pub deferred: i64,
     /// Old jobs that were deleted because their retention time was over.
     pub pruned: u64,
@@ -117,7 +117,7 @@ pub enum WorkerError {
          to practise, mark an empty queue with: pgwake migrate --scratch"
     )]
     NotScratch(String),
-    /// The worker can't work on this queue. The second text says why, and what to do.
+    /// The worker can't work on this queue. Holds the queue's name, and a message that says why and what to do.
     #[error("queue {0}: {1}")]
     UnfitQueue(String, String),
     /// The name of a channel is longer than PostgreSQL allows.
@@ -166,10 +166,10 @@ async fn connect(setup: &Setup) -> Result<Session, Error> {
     Ok(session)
 }
 
-/// Due jobs are counted up to this.
+/// Cap on the count of due jobs.
 const MOST_COUNTED: i64 = 10_000;
 
-/// Counts the jobs that a claim would find. Returns whether there are more, too.
+/// Counts the jobs that a claim would find. Also returns whether the count was capped.
 async fn count_due(session: &Session, queue: &Queue) -> Result<(u64, bool), Error> {
     let counts = queue.counts(session, MOST_COUNTED).await?;
     let (ready, expired) = (counts.ready.unwrap_or_default(), counts.expired.unwrap_or_default());
@@ -231,7 +231,7 @@ async fn run_any(
     };
     let mut queues = queue::open_all(&session, &setup.profiles).await?;
     if setup.profiles.iter().all(|p| p.optional) {
-        // Queues of other libraries only lead to an error if somebody asked for them by name.
+        // Skip other libraries' queues. They only cause an error if the user asked for them by name.
         queues.retain(|queue| queue.profile().library.is_none());
     }
     if queues.is_empty() {
@@ -250,7 +250,7 @@ async fn run_any(
             let config =
                 ListenConfig::new(setup.conninfo.clone(), channels).map_err(WorkerError::Channel)?;
             let sink = sink.clone();
-            // Reports when the listen session is lost and back, but not every wake-up.
+            // Reports disconnects and reconnects of the listen session, but not individual wake-ups.
             let filtered = move |event: Event| match event {
                 Event::Listen(Listen::Off) | Event::Wake(_) => {}
                 other => sink.emit(other),

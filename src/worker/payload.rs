@@ -1,5 +1,5 @@
-//! Fetches payloads that were too large to come with their claim, one at a time on a session of their own. So they
-//! neither fill the memory nor hold up small jobs.
+//! Fetches payloads that were too large to return with their claim. They're fetched one at a time on a separate
+//! session, so that they neither exhaust memory nor hold up small jobs.
 
 use std::time::Instant;
 
@@ -14,9 +14,9 @@ use crate::model::Trouble;
 use crate::postgres::{Backoff, Error, Session};
 use crate::queue::Queue;
 
-/// No payload is fetched while this many bytes of them are in memory. So they take this and one payload at most.
+/// Fetching pauses while payloads in memory use this many bytes, so memory use exceeds it by at most one payload.
 const MOST_BYTES: usize = 64 << 20;
-/// A job fails if the session is lost this often while its payload is fetched.
+/// A job fails if the session is lost this many times while its payload is being fetched.
 const TRIES: u32 = 3;
 /// Server-side limit for one payload. The client gives up much earlier if no data arrives.
 const TIMEOUT: &[(&str, &str)] = &[("statement_timeout", "'6h'")];
@@ -58,8 +58,8 @@ impl Run {
     }
 }
 
-/// Fetches a payload; `None` if the lease has moved. Also returns the session, for the next payload. Reconnects for as
-/// long as PostgreSQL is away.
+/// Fetches a payload, or `None` if the lease is lost. Also returns the session for reuse. Keeps reconnecting while
+/// PostgreSQL is unreachable.
 async fn fetch(
     setup: &Setup,
     queue: &Queue,
@@ -92,7 +92,7 @@ async fn fetch(
         }
         let id = crate::text::clean(id);
         let text = format!("the payload of job {id} could not be fetched: {}", error.details());
-        // These reasons go away, such as a lock on the table.
+        // Transient errors, such as a lock on the table, defer the job instead of failing it.
         let is_temporary = !error.is_session_lost()
             && (error.is_retryable() || matches!(error.trouble(), Trouble::Locked | Trouble::TimedOut));
         let failure = if is_temporary { HandlerError::later } else { HandlerError::new };

@@ -1,8 +1,8 @@
 //! Runs a command in a process group of its own, and ends the whole group with it.
 //!
-//! The system may reuse the id of a group once its last process was reaped. So when the child has ended, it's first
-//! left as a zombie that keeps the id (`waitid` with `WNOWAIT`). Then the rest of the group is killed, and only then
-//! the child is reaped.
+//! The OS may reuse a group's id once its last process has been reaped. So a child that has exited is first left as a
+//! zombie, which reserves the id (`waitid` with `WNOWAIT`). The child is reaped only after the rest of the group has
+//! been killed.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -49,12 +49,12 @@ struct Leader {
     child: Child,
     pid: Pid,
     groups: Arc<Groups>,
-    /// SIGCHLD. Subscribed before the child was started, so that its end isn't missed.
+    /// SIGCHLD. Subscribed before the child is spawned, so that its exit isn't missed.
     child_signals: Signals,
     /// Time between TERM and KILL.
     cleanup_time: Duration,
-    /// Read and write the pipes until the group has ended. Otherwise a process that cleans up after TERM could die of
-    /// SIGPIPE, or take half a payload for a whole one.
+    /// Tasks that read and write the pipes until the group has exited. Otherwise a process that cleans up after TERM
+    /// could die of SIGPIPE, or mistake a truncated payload for a complete one.
     pipes: JoinSet<()>,
 }
 
@@ -72,7 +72,7 @@ impl Leader {
         self.wait_for_exit().await;
         let _ = kill_process_group(self.pid, Signal::KILL);
         let _ = timeout(PIPE_TIMEOUT, async { while self.pipes.join_next().await.is_some() {} }).await;
-        // The set is locked until the child is reaped, so that `kill_all` never signals another process with its id.
+        // Reap the child while the set is locked, so that `kill_all` never signals a reused id.
         self.groups.0.send_modify(|groups| {
             let _ = self.child.try_wait();
             groups.remove(&self.pid);
@@ -80,8 +80,8 @@ impl Leader {
         self.child.wait().await
     }
 
-    /// Sends TERM, and KILL to processes that are still there after a while. It waits for the whole group, because the
-    /// child may be a shell that ends at once while its program cleans up.
+    /// Sends TERM, then KILL to any process left after `cleanup_time`. Waits for the whole group, because the child may
+    /// be a shell that exits at once while its program cleans up.
     async fn stop(mut self) {
         let _ = kill_process_group(self.pid, Signal::TERM);
         let end = Instant::now() + self.cleanup_time;
@@ -94,7 +94,7 @@ impl Leader {
         if !gone {
             let _ = kill_process_group(self.pid, Signal::KILL);
             let _ = self.child.wait().await;
-            // A zombie that nobody reaps counts as a process, so there's a limit.
+            // An unreaped zombie still counts as a member of the group, so this wait needs a timeout.
             self.is_gone_by(Instant::now() + KILL_TIMEOUT).await;
         }
         self.groups.0.send_modify(|groups| {
@@ -102,7 +102,7 @@ impl Leader {
         });
     }
 
-    /// Waits until no process of the group is left, at most until `end`. Returns whether that's so.
+    /// Waits until the group has no processes left. Returns `false` if some remain at `end`.
     async fn is_gone_by(&self, end: Instant) -> bool {
         while test_kill_process_group(self.pid).is_ok() {
             if Instant::now() >= end {
@@ -122,8 +122,8 @@ impl Drop for Leader {
     }
 }
 
-/// Starts a command in a new process group. `pipes` returns tasks that read and write its pipes. The task ends with the
-/// group. Dropping the sender stops the group with TERM, and then KILL.
+/// Starts a command in a new process group. `pipes` spawns the tasks that read and write the command's pipes. The
+/// returned task ends when the group does. Dropping the returned sender stops the group with TERM, then KILL.
 pub(super) fn start(
     command: &mut Command,
     groups: &Arc<Groups>,

@@ -1,9 +1,9 @@
-//! Deletes jobs that were done longer ago than they should be kept.
+//! Deletes done jobs that are older than the retention time.
 //!
-//! A pass walks through the table by its primary key, a page at a time, on a session of its own, and never holds up the
-//! worker. It ends at the first page in which no row is old enough. The next pass begins at the first row that stayed,
-//! and so skips index entries of deleted rows. Workers don't coordinate: each prunes at its own times, and finds the
-//! little that the others have left.
+//! A pass walks the table in primary key order, a page at a time. It has its own session and never holds up the worker.
+//! If ids grow over time, it ends at the first page in which no row is old enough. The next pass begins at the first
+//! row that was kept, and so skips the index entries of deleted rows. Workers don't coordinate: each prunes on its own
+//! schedule and deletes whatever the others have left.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,7 +19,7 @@ use crate::postgres::{Error, Purpose, Session, sqlstate};
 use crate::queue::Queue;
 
 const PAGE: usize = 1000;
-/// If a page takes longer than its session allows, smaller ones are tried, down to this.
+/// The page size shrinks after a statement timeout, but not below this.
 const SMALLEST_PAGE: usize = 50;
 /// The pause after a page is this many times as long as the page took. So a pass uses a twentieth of the time at most.
 const REST: u32 = 19;
@@ -29,11 +29,11 @@ const FROM_HEAD: u32 = 16;
 /// The pause between two passes is a tenth of the retention time, within these limits.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(600);
-/// The upper limit if each pass has to read the whole table.
+/// Replaces `LONGEST_PAUSE` if each pass has to read the whole table.
 const LONGEST_PAUSE_WHOLE: Duration = Duration::from_secs(86_400);
 /// The first pass begins at a random moment within this time, so that workers which start together spread out.
 const FIRST_PASS: Duration = Duration::from_secs(10);
-/// How long a stopping worker waits for the page under way.
+/// How long a stopping worker waits for the current page.
 const STOP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Handle of the tasks that prune, one for each queue. Dropping it stops them at once.
@@ -96,7 +96,7 @@ struct PruneTask {
     failure: Option<String>,
 }
 
-/// Older than any job: nothing is deleted, and the page is only read.
+/// A retention time longer than any job's age, used to read a page without deleting anything.
 const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 impl PruneTask {
@@ -106,7 +106,7 @@ impl PruneTask {
             let outcome = self.prune().await;
             self.report_deleted();
             match outcome {
-                // Other passes may skip the refused rows.
+                // Only a pass from the head proves that the failure is gone. Other passes may skip the refused rows.
                 Ok(()) if self.passes.is_multiple_of(FROM_HEAD) => self.failure = None,
                 Ok(()) => {}
                 Err(error) => self.report_failure(&error),
@@ -161,7 +161,7 @@ impl PruneTask {
                     size = (size / 4).max(SMALLEST_PAGE);
                     largest = size;
                 }
-                // A foreign key may refer to a row. It's found by halves, and the others after it are deleted, too.
+                // A row can't be deleted, perhaps due to a foreign key. Bisect to find it, then continue past it.
                 Err(e) if e.is_about_a_row() && size > 1 => size /= 2,
                 Err(e) if e.is_about_a_row() => {
                     if outcome.is_ok() {
@@ -195,8 +195,8 @@ impl PruneTask {
         }
     }
 
-    /// Reports a failure that won't go away by itself. The worker reports a lost connection, and a lock on the table
-    /// ends before the next pass.
+    /// Reports a failure unless it's transient. The worker already reports lost connections, and a table lock is
+    /// usually gone by the next pass.
     fn report_failure(&mut self, error: &Error) {
         let loss = error.details();
         log::warn!("could not delete old jobs of queue {}: {loss}", self.queue.name());

@@ -15,13 +15,13 @@ use crate::model::WorkerEvent;
 use crate::postgres::{Error, Session};
 use crate::queue::{self, Failure, Finished};
 
-/// How long a result waits for others, to be recorded with them.
+/// How long a result may wait to be batched with other results.
 const FLUSH: Duration = Duration::from_millis(2);
-/// Results that are recorded together at most.
+/// Maximum number of results that are recorded together.
 const MOST: usize = 1000;
 
 impl Run {
-    /// Takes the result of a handler, and of all others that have ended by now, so that they're recorded together.
+    /// Collects the results of all handlers that have finished, starting with `first`, to record them together.
     pub(super) fn handlers_ended(&mut self, first: Result<(Id, HandlerResult), JoinError>) {
         self.handler_ended(first);
         while let Some(next) = self.tasks.try_join_next_with_id() {
@@ -49,8 +49,8 @@ impl Run {
         }
     }
 
-    /// Sends results to the queues when there are enough for a statement, when the first has waited for [`FLUSH`], or
-    /// when no other job is at work.
+    /// Records results when there's a full batch, when the oldest has waited for [`FLUSH`], or when no other job is
+    /// running or waiting for a handler.
     pub(super) fn record_results(&mut self, now: Instant) {
         while let Some((n, since)) = self.inflight.results_to_record(now) {
             let is_idle = self.tasks.is_empty() && self.inflight.waiting() == 0;
@@ -69,7 +69,7 @@ impl Run {
         first.into_iter().chain(self.inflight.next_retry()).min()
     }
 
-    /// The session with the least to do. None records two batches at a time.
+    /// A session that isn't recording a batch, preferably one that isn't claiming either.
     fn free_session(&self) -> Option<(SessionId, Arc<Session>)> {
         let free = self.slots.iter().filter(|slot| slot.session.is_some() && slot.recording == 0);
         free.min_by_key(|slot| slot.claiming)?.live()
@@ -94,7 +94,7 @@ impl Run {
     /// Takes results that wait to be recorded, in batches by queue and kind.
     fn take_results(&mut self) -> Vec<(usize, JobResults)> {
         let mut keys = self.inflight.take_ended(MOST);
-        // Rows on the same page are written one after the other.
+        // Sort by id, so that rows on the same page are written consecutively.
         keys.sort_by(|a, b| queue::compare_ids(&a.1, &b.1));
         let mut batches: BTreeMap<(usize, Kind), Vec<Failure>> = BTreeMap::new();
         for key in keys {
@@ -120,7 +120,7 @@ impl Run {
         if error.is_unknown_type() {
             return Duration::ZERO;
         }
-        // The number in the table doesn't count attempts that were put off.
+        // The table's attempt counter doesn't include deferrals.
         let attempt = if error.is_later() { i64::from(self.deferrals.count(key)) + 1 } else { job.attempt };
         let s = &self.setup.settings;
         retry_delay(s.backoff, s.backoff_max, attempt, fastrand::f64())
@@ -186,8 +186,8 @@ impl Run {
         if error.is_session_lost() {
             self.session_lost(session, error);
         } else if results.kind == Kind::Deleted && (error.is_about_a_row() || error.is_lasting()) {
-            // A foreign key may refer to the row, or the role may have lost its grant. A job doesn't run again only
-            // because it can't be deleted, so done jobs of this queue are kept from now on.
+            // A foreign key may refer to the row, or the role may have lost its grant. A job must not run again just
+            // because it can't be deleted, so this queue's done jobs are kept from now on.
             let served = &mut self.served[at];
             if std::mem::take(&mut served.deletes_done) {
                 let (queue, loss) = (served.queue.name().to_owned(), error.details());

@@ -13,7 +13,7 @@ pub(super) enum Kind {
     /// Done, and deleted at once because no history is kept.
     Deleted,
     Failed,
-    /// Put off: the attempt doesn't count.
+    /// The attempt doesn't count.
     Deferred,
 }
 
@@ -24,8 +24,8 @@ pub(super) struct JobResults {
 }
 
 impl JobResults {
-    /// Records all results except those of rows that PostgreSQL refuses. One bad row must not hold up the others. Fails if the reason
-    /// is another, or if done jobs can't be deleted.
+    /// Records the results, skipping rows that PostgreSQL refuses, so that one bad row doesn't hold up the others.
+    /// Fails if an error isn't specific to a row and nothing is recorded yet, or if done jobs can't be deleted.
     pub(super) async fn record(&self, queue: &Queue, session: &Session) -> Result<Finished, Error> {
         let claims: Vec<_> =
             self.all.iter().map(|result| (result.id.clone(), result.token.clone())).collect();
@@ -40,7 +40,7 @@ impl JobResults {
             };
             match outcome {
                 Ok(finished) => all = all.and(finished),
-                // If one job can't be deleted, all of the queue are kept from now on.
+                // Don't bisect a failed delete: the caller then keeps all of this queue's done jobs.
                 Err(e) if self.kind == Kind::Deleted || !e.is_about_a_row() => {
                     if all == Finished::default() {
                         return Err(e);
@@ -81,13 +81,13 @@ impl JobResults {
     }
 }
 
-/// Jobs that are remembered at most: some hundred kilobytes.
+/// Maximum number of jobs in `Deferrals`, which then uses a few hundred kilobytes.
 const MOST_DEFERRED: usize = 10_000;
 
-/// How often each job was put off in a row, so that it's tried less and less often.
+/// Consecutive deferrals of each job, so that its retry delay can grow.
 ///
-/// The table doesn't count this, because an attempt that was put off doesn't count. So each worker remembers it. If it
-/// forgets, some delays are shorter.
+/// The table doesn't count deferrals as attempts, so each worker counts them in memory. Losing a count only shortens
+/// some delays.
 #[derive(Debug, Default)]
 pub(super) struct Deferrals(HashMap<Key, u32>);
 
@@ -109,8 +109,7 @@ impl Deferrals {
     }
 }
 
-/// Delay after failed attempt number `attempt`. It doubles up to `longest`, and `jitter` (0 to 1) adds up to a half.
-/// It's never zero.
+/// Delay after failed attempt number `attempt`. Doubles up to `longest`, `jitter` (0 to 1) adds up to 50%. Never zero.
 pub(super) fn retry_delay(shortest: Duration, longest: Duration, attempt: i64, jitter: f64) -> Duration {
     let doublings = u32::try_from(attempt.saturating_sub(1).clamp(0, 30)).unwrap_or(0);
     let delay =

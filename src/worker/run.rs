@@ -1,7 +1,7 @@
 //! The main loop of the worker.
 //!
-//! One task owns all state. It sends claims and results to the database sessions, takes their answers, starts handlers,
-//! renews leases, and sleeps until the next of these is due. Handlers run on tasks of their own, outside any
+//! One task owns all state. It sends claims and results to the database sessions, handles the responses, starts
+//! handlers, renews leases, and sleeps until there's more to do. Handlers run on their own tasks, outside any
 //! transaction.
 
 use std::fmt::Display;
@@ -28,21 +28,21 @@ use crate::model::{Event, Note, Phases, Sink, VERSION, Wake, WorkerEvent, Worker
 use crate::postgres::{Backoff, Error, ListenState, Listener, Session};
 use crate::queue::{self, Queue, ServerClock};
 
-/// How long to wait for an answer once the worker was asked to stop.
+/// How long to wait for a response after the worker has been asked to stop.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Pause before a scan of a queue whose due jobs were all locked by others.
+/// Pause before rescanning a queue whose table or due jobs were locked by other sessions.
 pub(super) const CONTENDED_PAUSE: Duration = Duration::from_secs(1);
 
-/// Time between two reports while a dashboard shows the steps of workers.
+/// Heartbeat interval while a dashboard shows the workers' steps.
 const WATCHED_HEARTBEAT: Duration = Duration::from_millis(500);
 
 /// How long the first scan waits for LISTEN.
 pub(super) const LISTEN_PATIENCE: Duration = Duration::from_secs(3);
 
-/// Returns when the worker was asked to stop and PostgreSQL has then had [`ANSWER_TIMEOUT`] to answer.
+/// Returns [`ANSWER_TIMEOUT`] after the worker is asked to stop, which gives PostgreSQL time to respond.
 async fn stop_timeout(mut stop: watch::Receiver<bool>) {
     // An error means that the sender is gone, which stops the worker, too.
     let _ = stop.wait_for(|stop| *stop).await;
@@ -54,7 +54,6 @@ async fn read_paused(queues: &[Queue], session: &Session) -> Vec<Option<Vec<Stri
     join_all(queues.iter().map(|queue| async move { queue.paused_types(session).await.ok() })).await
 }
 
-/// The result of a job, with its token and type.
 pub(super) struct HandlerResult {
     pub key: Key,
     pub token: String,
@@ -63,13 +62,13 @@ pub(super) struct HandlerResult {
     pub took: Duration,
 }
 
-/// A reconnect of the listen session, until each queue has answered a claim again.
+/// Tracks a reconnect of the listen session until a claim has succeeded on every queue.
 pub(super) struct Reconnect {
     pub lost_at: Instant,
     pub back_at: Instant,
     pub phases: Phases,
     pub jobs: u64,
-    /// Queues without an answer yet.
+    /// Indexes of the queues that have had no successful claim yet.
     pub waits_for: Vec<usize>,
 }
 
@@ -91,7 +90,7 @@ pub(super) struct Run {
     pub(super) wakes: broadcast::Receiver<Wake>,
     /// Generation of the listen session at the last startup or reconnect scan.
     pub(super) listen_generation: u64,
-    /// That session is lost, and the loss is counted.
+    /// The listen session is down, and `reconnects` already counts this outage.
     pub(super) is_listen_lost: bool,
     pub(super) reconnect: Option<Reconnect>,
     pub(super) started: bool,
@@ -104,19 +103,19 @@ pub(super) struct Run {
     watched: Option<ServerClock>,
     /// Whether the worker writes a row about itself.
     pub(super) reports: bool,
-    /// Whether it has something to write or to read regularly.
+    /// Whether the worker needs a heartbeat, to write its own row or to read the paused job types.
     has_heartbeat: bool,
     pub(super) reconnects: i64,
     pub(super) recovery: Times,
     pub(super) pace: Pace,
     pub(super) deferrals: Deferrals,
-    /// For large payloads, while none is being fetched.
+    /// The session for large payloads. A running fetch takes it out of this field.
     pub(super) payload_session: Option<Session>,
     /// Finished jobs that could not be recorded.
     pub(super) unrecorded: u64,
-    /// Whether a heartbeat is under way.
+    /// Whether a heartbeat is in flight.
     is_reporting: bool,
-    /// How long the machine had slept at the last look for overdue jobs.
+    /// How long the machine had been suspended, as of the last check for overdue jobs.
     pub(super) asleep: Duration,
 }
 
@@ -184,7 +183,7 @@ impl Run {
 
     pub(super) async fn run(mut self) -> Summary {
         let drained = AssertUnwindSafe(self.work()).catch_unwind().await;
-        // Also after a panic, because handlers run and leases are held.
+        // Shut down even after a panic, because handlers are still running and leases are still held.
         let mut summary = self.shut_down().await;
         if let Err(panic) = drained {
             resume_unwind(panic);
@@ -196,9 +195,9 @@ impl Run {
         summary
     }
 
-    /// Waits until the sessions are closed, because the program may be suspended next. Over a dead link they can't be closed.
+    /// Waits for the sessions to close, because the process may be suspended next. Times out on a dead connection.
     async fn close_sessions(&mut self) {
-        // Statements under way hold their session.
+        // Statements in flight hold a reference to their session.
         self.answers.0.shutdown().await;
         let sessions = self.slots.iter_mut().filter_map(|slot| Arc::into_inner(slot.session.take()?));
         let closed = join_all(sessions.chain(self.payload_session.take()).map(Session::close));
@@ -209,7 +208,6 @@ impl Run {
         self.sink.emit(Event::Worker(event));
     }
 
-    /// Reports a problem with one queue.
     pub(super) fn warn(&self, at: usize, text: impl Display) {
         self.note(true, format!("{}: {text}", self.served[at].queue.name()));
     }
@@ -218,7 +216,7 @@ impl Run {
         self.sink.emit(Event::Note(Note { warn, text: crate::text::clean(&text) }));
     }
 
-    /// Works until the worker is asked to stop, or until nothing is due if it should end then.
+    /// Works until the worker is asked to stop or, with `until_empty`, until no job is due.
     async fn work(&mut self) {
         self.emit(WorkerEvent::Started { name: self.setup.name.clone() });
         while !self.is_stopping() {
@@ -237,8 +235,8 @@ impl Run {
         }
     }
 
-    /// Counts due jobs that the worker leaves behind. Without a stop, these are only the ones that it could not claim or
-    /// that its handler doesn't know: jobs that came after its last look don't count.
+    /// Counts due jobs that the worker leaves behind. Unless it was asked to stop, these are jobs that it couldn't
+    /// claim or record, or whose type is unknown or paused. New arrivals count only if the table has to be queried.
     async fn count_left(&self) -> Option<u64> {
         if self.served.iter().any(|s| s.claims_refused) {
             return None;
@@ -261,10 +259,10 @@ impl Run {
         Some(left)
     }
 
-    /// Does what is due now. The caller gives up on its statements after a stop and at the end of a lease.
+    /// Does all work that is due. The caller cancels it if it outlasts a stop request's timeout or a lease.
     async fn step(&mut self, now: Instant) {
         self.ensure_sessions(now);
-        // After an outage, these jobs could be claimed again.
+        // Record results first. After an outage their leases may have expired, so the jobs could be claimed again.
         self.record_results(now);
         self.start_handlers();
         self.renew_leases(now).await;
@@ -276,15 +274,15 @@ impl Run {
         self.record_results(now);
     }
 
-    /// Drops all sessions after a statement got no answer in time. Its session can't be used again, and the others lead
-    /// to the same server.
+    /// Drops all sessions after a statement got no response in time. That statement's session is unusable, and the
+    /// other sessions connect to the same server.
     pub(super) fn drop_sessions(&mut self) {
         for slot in 0..self.slots.len() {
             self.session_lost(self.slots[slot].id, &Error::Deadline(ANSWER_TIMEOUT));
         }
     }
 
-    /// Whether the worker was asked to stop, or nobody is left who could ask.
+    /// Whether the worker was asked to stop, or every `Stop` handle has been dropped.
     fn is_stopping(&self) -> bool {
         *self.stop.borrow() || self.stop.has_changed().is_err()
     }
@@ -304,8 +302,8 @@ impl Run {
         }
     }
 
-    /// Takes the answer of a session. Pass the errors of cancelled tasks, too: a `select!` that only matched `Ok` would
-    /// stop waiting for all other answers.
+    /// Handles a session's response. Callers must pass the errors of cancelled tasks, too: a `select!` that only
+    /// matched `Ok` would stop waiting for all other responses.
     pub(super) fn take_answer(&mut self, joined: Result<Answer, JoinError>) {
         let Ok(Answer { session: id, outcome }) = joined else { return };
         let slot = &mut self.slots[id.slot];
@@ -353,7 +351,7 @@ impl Run {
         match report {
             Ok(clock) => {
                 if self.reports {
-                    // The session can write, so it's good.
+                    // A successful write proves that the session is healthy.
                     self.backoff = Backoff::default();
                 }
                 self.watched = clock;
@@ -365,7 +363,7 @@ impl Run {
                 if error.needs_new_session() {
                     self.session_lost(id, &error);
                 } else {
-                    // It may have waited for a lock, and held up claims meanwhile.
+                    // Wait a full interval: the heartbeat may have been stuck on a lock and held up claims.
                     self.heartbeat_at = Instant::now() + self.setup.settings.heartbeat;
                 }
             }
@@ -396,7 +394,6 @@ impl Run {
         next
     }
 
-    /// The first session that is connected.
     pub(super) fn session(&self) -> Option<(SessionId, Arc<Session>)> {
         self.slots.iter().find_map(SessionSlot::live)
     }
@@ -421,7 +418,7 @@ impl Run {
         slot.reconnect_at = Some(Instant::now() + if first { Duration::ZERO } else { pause });
     }
 
-    /// Connects the slots that have no session, each when its pause is over.
+    /// Connects each slot that has no session, once its back-off has elapsed.
     pub(super) fn ensure_sessions(&mut self, now: Instant) {
         for slot in &mut self.slots {
             if slot.session.is_some() || slot.connecting || slot.reconnect_at.is_some_and(|at| at > now) {
@@ -434,7 +431,7 @@ impl Run {
     }
 
     pub(super) fn heartbeat(&mut self, now: Instant) {
-        // Results wait for a heartbeat, which may wait for a lock.
+        // Only one heartbeat at a time: it may wait for a lock, and results queue up behind it.
         if !self.has_heartbeat || self.is_reporting || now < self.heartbeat_at {
             return;
         }
@@ -449,7 +446,7 @@ impl Run {
         self.slots[id.slot].recording += 1;
         self.answers.add(id, async move {
             let report = async {
-                // All together, because results wait for them.
+                // Pipeline the writes, because this session records no results until they finish.
                 try_join_all(reports.iter().map(async |(row, moments)| {
                     queue::upsert_worker(&session, row).await?;
                     match moments {
@@ -483,7 +480,7 @@ impl Run {
             claim: served.stats.claim.percentiles(CLAIMS_WINDOW),
             budget: self.budget.state(),
             types: self.handler.types().to_vec(),
-            // The server sets the others.
+            // The server fills in the remaining fields.
             ..WorkerRow::default()
         }
     }

@@ -1,8 +1,11 @@
-//! Scans: why the worker drains a queue now, and where in the due order its claims start.
+//! Tracks each queue's scan: why it runs, and where its claims start. A scan claims jobs until none is due.
 //!
-//! * Due order: by due time, the oldest first. Its beginning is the head.
-//! * Mark: everything due before it has probably been claimed. Most claims start there, because that's fast.
-//! * Late commit: a transaction that ends long after its jobs were due. They appear below the mark.
+//! * Due order: jobs sorted by due time, oldest first. The head is the start of this order.
+//! * Mark: a due time below which all jobs have probably been claimed. Most claims start at the mark, which is fast
+//!   because it skips the dead index entries of finished jobs.
+//! * Late commit: a transaction that commits long after its jobs were due, so the jobs appear below the mark.
+//! * Lookback (`look` in names): a claim that also catches expired leases and late commits. See `late_commits.rs`.
+//! * Head check: a query for when the next job is due. It follows a claim that returned few jobs or none.
 
 use std::time::{Duration, Instant};
 
@@ -14,29 +17,29 @@ use super::steps::Moments;
 use crate::model::{ScanReason, Step, Wake};
 use crate::queue::{Claim, Mark, Queue};
 
-/// The mark stands this far below the last claimed due time: producers that overlap don't commit in due order.
+/// The mark trails the last claimed due time by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
-/// Time between two looks for the next lease that expires, while an old snapshot makes them slow.
+/// How often head checks include lease expiries while an old snapshot makes that slow.
 const LEASES_EVERY: Duration = Duration::from_secs(2);
-/// Due times to remember between two claims. Usually there's one for each transaction.
+/// Maximum number of announced due times to keep between two claims. A transaction usually announces one.
 const MOST_DUE_TIMES: usize = 10_000;
 
-/// One drain of a queue, from its reason until nothing is due.
+/// A series of claims that drains a queue until no job is due.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Scan {
     pub reason: ScanReason,
     pub jobs: u64,
-    /// When the first wake-up of this scan came. The first claim that gets jobs takes it, to measure the delay.
+    /// When this scan's first wake-up arrived. The first claim that gets jobs consumes it to measure wake-up latency.
     pub woken: Option<Instant>,
-    /// A claim came back empty although a job was due. The job arrived in between, or another session has locked it.
+    /// A claim came back empty although a job was due. The job arrived just after the claim, or is locked.
     pub doubted: bool,
-    /// It ends with a claim from the head, to find jobs that no wake-up announced.
+    /// The scan must end with a claim from the head, to find jobs that no wake-up announced.
     pub thorough: bool,
-    /// The last claim was full, so several claims at a time are worth it.
+    /// The last claim reached its limit, so concurrent claims are worthwhile.
     pub last_claim_was_full: bool,
-    /// A new reason to claim came after the last claim was sent.
+    /// The scan must claim again, for example because a wake-up arrived after the last claim was sent.
     pub again: bool,
-    /// The next claim starts at the mark.
+    /// The next claim starts at the mark, even if a lookback is due.
     start_at_mark: bool,
 }
 
@@ -51,33 +54,33 @@ pub(super) struct ServedQueue {
     timed_scan: Option<(Instant, ScanReason)>,
     /// The last scan stopped while jobs may have been due.
     pub unfinished: bool,
-    /// Claims under way.
+    /// Claims in flight.
     pub claims: Vec<SentClaim>,
-    /// Claims whose answer got lost and that aren't undone yet.
+    /// Number of claims that are being undone because their response was lost.
     pub undoing: usize,
-    /// Jobs that one claim may bring: fewer after a claim that took too long.
+    /// Maximum number of jobs per claim. Reduced after a claim times out.
     pub claim_limit: usize,
     /// Types that the handler doesn't know, and until when claims skip them.
     pub unknown_types: Vec<(String, Instant)>,
-    /// Types that a person has paused. Empty text: the whole queue.
+    /// Job types that a user has paused. An empty string means the whole queue.
     pub paused: Vec<String>,
-    /// The look at the head of the due order is under way.
+    /// A head check is in flight.
     pub checking_head: bool,
     /// The last claim failed.
     pub is_failing: bool,
-    /// The table was locked by others. No scan begins earlier, because its claims would hold up the other queues.
+    /// Set when a claim finds the table locked. No scan starts before this time, since it would stall other queues.
     pub locked_until: Option<Instant>,
-    /// PostgreSQL refuses claims for a reason that a retry doesn't remove.
+    /// PostgreSQL refuses claims with an error that retrying won't fix.
     pub claims_refused: bool,
     /// Done jobs are deleted at once, unless PostgreSQL has refused that.
     pub deletes_done: bool,
     mark: Mark,
     pub late_looks: LateLooks,
-    /// While looks for leases are slow, the next one comes after this.
+    /// When a head check should next include lease expiries, while an old snapshot makes that slow.
     pub(super) check_leases_at: Instant,
-    /// Due times that wake-ups named since the last claim.
+    /// Due times that wake-ups have announced since the last claim.
     announced: Vec<f64>,
-    /// A wake-up since the last scan didn't name all due times.
+    /// Since the last scan began, a wake-up arrived whose due times aren't all in `announced`.
     is_due_unknown: bool,
 }
 
@@ -109,9 +112,9 @@ impl ServedQueue {
         }
     }
 
-    /// Begins a scan. If one is under way, it goes on and claims again, and takes over the reason of a reconnect.
+    /// Begins a scan. If a scan is already running, it claims again and keeps the `stronger` of the two reasons.
     ///
-    /// A fallback scan that also answers a waiting wake-up is named after the wake-up, because that announced its jobs.
+    /// A fallback scan counts as a notify scan if a wake-up is pending, because that wake-up announced the jobs.
     pub(super) fn begin_scan(&mut self, reason: ScanReason, now: Instant) {
         let woken = self.debounce.scanned(now);
         let reason = match (reason, woken) {
@@ -126,7 +129,7 @@ impl ServedQueue {
         }
         self.timed_scan = None;
         self.unfinished = false;
-        // A slow look isn't worth it if the due times are known.
+        // Skip slow lookbacks for late commits if the wake-ups announced all due times.
         let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.late_looks.is_head_slow();
         self.late_looks.request(now, is_worth_it);
         match &mut self.scan {
@@ -141,14 +144,14 @@ impl ServedQueue {
         }
     }
 
-    /// Notes why a scan begins now, unless one is under way.
+    /// Records the start of a scan as a step for dashboards, unless a scan is already running.
     pub(super) fn note_scan_start(&mut self, reason: ScanReason, now: Instant) {
         if self.scan.is_none() {
             self.moments.add(now, Step::Looked(reason));
         }
     }
 
-    /// Begins a scan that doesn't end before a claim from the head.
+    /// Begins a scan that must end with a claim from the head.
     pub(super) fn begin_thorough_scan(&mut self, reason: ScanReason, now: Instant) {
         self.begin_scan(reason, now);
         self.late_looks.request_head(now);
@@ -157,7 +160,7 @@ impl ServedQueue {
         }
     }
 
-    /// Takes over what is paused now. Resumed jobs may be due before the mark.
+    /// Replaces the list of paused job types. Resuming starts a thorough scan, since the jobs may be below the mark.
     pub(super) fn set_paused(&mut self, paused: Vec<String>, now: Instant) {
         let is_resumed = self.paused.iter().any(|job_type| !paused.contains(job_type));
         self.paused = paused;
@@ -166,13 +169,13 @@ impl ServedQueue {
         }
     }
 
-    /// Jobs that claims under way may bring.
+    /// The most jobs that the claims in flight can return.
     pub(super) fn requested_jobs(&self) -> usize {
         self.claims.iter().map(|claim| claim.request.limit).sum()
     }
 
-    /// Whether another claim may be sent now. Several at a time only make sense if the last one was full. If the table
-    /// has no token column, a lost claim can only be recognized while no other is under way.
+    /// Whether another claim may be sent now. Concurrent claims only pay off if the last claim was full. They also need
+    /// a token column: without it, the jobs of a lost claim can't be told apart from the jobs of another claim.
     pub(super) fn can_send_claim(&self) -> bool {
         let Some(scan) = self.scan.filter(|_| !self.checking_head) else { return false };
         let has_tokens = self.queue.profile().columns.lease_token.is_some();
@@ -180,12 +183,13 @@ impl ServedQueue {
             && (self.undoing == 0 || has_tokens)
     }
 
-    /// Whether the scan has to claim again, whatever the last claim brought.
+    /// Whether the scan has to claim again, regardless of what the last claim returned.
     pub(super) fn must_claim_again(&self, now: Instant) -> bool {
         self.scan.is_some_and(|scan| scan.again) || self.late_looks.next_at().is_some_and(|at| at <= now)
     }
 
-    /// Takes the due times of late commits that wake-ups have named. They get a claim of their own, and then another follows.
+    /// Drains the announced due times and returns those below the mark (late commits), with the earliest as the start
+    /// position. The caller sends a claim for just these due times, and a normal claim follows.
     pub(super) fn take_late(&mut self) -> Option<(Mark, Vec<f64>)> {
         let late: Vec<f64> = self.announced.drain(..).filter(|due| Mark(*due) < self.mark).collect();
         let first = late.iter().copied().reduce(f64::min)?;
@@ -199,7 +203,7 @@ impl ServedQueue {
         }
     }
 
-    /// Returns which look for late commits the next claim is, if any, and where it starts.
+    /// Plans the next claim. Returns the lookback's index (`None` for a normal claim) and the start position.
     pub(super) fn start_claim(&mut self, now: Instant) -> (Option<usize>, Mark) {
         let start_at_mark = self.scan.as_mut().is_some_and(|scan| {
             scan.again = false;
@@ -209,7 +213,7 @@ impl ServedQueue {
         look.map_or((None, self.mark), |(look, from)| (Some(look), from))
     }
 
-    /// Lets the scan go on at the mark, so that new jobs don't wait for a look that takes too long.
+    /// Continues the scan at the mark after a lookback timed out, so that new jobs aren't delayed.
     pub(super) fn look_was_too_slow(&mut self, look: usize, sent_at: Instant, took: Duration) {
         self.late_looks.answered(look, sent_at, took);
         if let Some(scan) = &mut self.scan {
@@ -217,8 +221,9 @@ impl ServedQueue {
         }
     }
 
-    /// Returns where to search for the next due job, and whether to skip running jobs. An old snapshot makes it slow to search
-    /// from the head or for expired leases. Then only thorough scans do the first, and the second happens only now and then.
+    /// Returns where the head check starts, and whether it ignores lease expiries. An old snapshot makes it slow to
+    /// search from the head or for expiring leases. In that case the check starts at the mark and includes leases only
+    /// once per `LEASES_EVERY`, unless the scan is thorough.
     pub(super) fn plan_head_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
         let is_fast = !self.late_looks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
@@ -228,7 +233,7 @@ impl ServedQueue {
         (if is_fast { sent.request.from } else { self.mark }, only_waiting)
     }
 
-    /// Moves the mark after a claim. A full one may have left jobs behind.
+    /// Moves the mark after a claim. `is_full` means that the claim reached its limit and may have left due jobs.
     pub(super) fn move_mark(&mut self, sent: &SentClaim, claim: &Claim, is_full: bool) {
         let reached = claim.last_due.earlier_by(SLACK);
         if let Some(look) = sent.look {
@@ -239,14 +244,14 @@ impl ServedQueue {
             self.claim_again();
         }
         if sent.look.is_some() && is_full {
-            // The other jobs of a late commit come next, below the old mark.
+            // The late commit may have more jobs, so continue here, even if that moves the mark back.
             self.mark = reached;
         } else if sent.request.from <= self.mark {
             self.mark = self.mark.max(reached);
         }
     }
 
-    /// Jobs that a running fallback scan finds from now on count as found by this wake-up.
+    /// Registers a wake-up (`None` if some were dropped). A running fallback scan counts as a notify scan from now on.
     pub(super) fn wake_up(&mut self, wake: Option<&Wake>, now: Instant) {
         match wake {
             Some(wake) if self.announced.len() < MOST_DUE_TIMES => {
@@ -261,12 +266,12 @@ impl ServedQueue {
         }
     }
 
-    /// When to scan without another wake-up, and why. Jobs that become due shortly after each other share one scan.
+    /// When to scan if no wake-up arrives, and why. Jobs that become due in quick succession share one scan.
     pub(super) fn next_scan(&self) -> Option<(Instant, ScanReason)> {
         self.timed_scan.map(|(at, reason)| (self.debounce.not_before(at), reason))
     }
 
-    /// Ends the scan. The next job is due after `pause`; `None` if no job waits.
+    /// Ends the scan and schedules the next. `pause` is the time until the next job is due, if there is such a job.
     pub(super) fn end_scan(&mut self, pause: Option<Duration>) -> Option<Scan> {
         let timed = pause.map(|pause| (Instant::now() + pause, ScanReason::Fallback));
         let ended = self.scan.take();
@@ -291,25 +296,25 @@ impl ServedQueue {
         }
     }
 
-    /// Stops the scan and begins it again at `at`, for the same reason.
+    /// Stops the scan and schedules it to restart at `at` with the same `ScanReason`.
     pub(super) fn postpone_scan(&mut self, at: Instant) -> Option<Scan> {
         let ended = self.scan.take();
         self.unfinished = true;
-        // With several claims under way, the first that failed has ended the scan and kept its reason.
+        // If a concurrent claim failed first, it has already ended the scan and saved the reason in `timed_scan`.
         let reason = ended.map(|scan| scan.reason).or(self.timed_scan.map(|(_, reason)| reason));
         self.timed_scan = Some((at, reason.unwrap_or(ScanReason::Fallback)));
         ended
     }
 }
 
-/// The reason that counts if there are two. A reconnect replaces every other, a wake-up only [`ScanReason::Fallback`].
+/// Merges `more` into a scan's reason. A reconnect overrides any reason, a wake-up only [`ScanReason::Fallback`].
 fn stronger(reason: ScanReason, more: ScanReason) -> ScanReason {
     let is_announced = reason == ScanReason::Fallback && more == ScanReason::Notify;
     if more == ScanReason::Reconnect || is_announced { more } else { reason }
 }
 
 /// The pause until the next fallback scan. `jitter` (0 to 1) shortens it by up to a tenth, so that workers spread out
-/// and none scans later than after `interval`.
+/// without ever exceeding `interval`.
 pub(super) fn fallback_pause(interval: Duration, jitter: f64) -> Duration {
     interval.mul_f64(1.0 - 0.1 * jitter)
 }

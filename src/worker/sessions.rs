@@ -1,7 +1,7 @@
-//! The worker's database sessions, and the answers that come back from them.
+//! The worker's database sessions and their responses.
 //!
-//! A session runs one claim at a time, and beside it statements that record the results of jobs. PostgreSQL finds the
-//! next statement in its socket when it has finished one, and never waits for the worker.
+//! A session runs one claim at a time, pipelined with the statements that record job results. When PostgreSQL finishes
+//! a statement, the next is already in its socket, so it never waits for the worker.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,14 +16,14 @@ use crate::model::ScanReason;
 use crate::postgres::{Error, Session};
 use crate::queue::{Claim, ClaimRequest, Earliest, Finished, ServerClock};
 
-/// A place for a session. It stays when the session is lost, and gets a new one.
+/// Holds one session. The slot outlives a lost session and receives the replacement.
 #[derive(Default)]
 pub(super) struct SessionSlot {
     pub session: Option<Arc<Session>>,
     pub id: SessionId,
-    /// A claim is under way, or the look at the head of the due order that follows an empty one.
+    /// A claim, or the `HeadCheck` that follows it, is in flight.
     pub claiming: bool,
-    /// Statements under way that record results or write the worker's own row.
+    /// Number of result batches and heartbeats in flight.
     pub recording: usize,
     pub connecting: bool,
     pub reconnect_at: Option<Instant>,
@@ -39,15 +39,15 @@ impl SessionSlot {
 pub(super) struct SentClaim {
     pub queue: usize,
     pub request: ClaimRequest,
-    /// The backend it was sent to; `None` behind a pooler.
+    /// The backend that runs the claim; `None` behind a pooler.
     pub pid: Option<i32>,
     pub reason: ScanReason,
     pub sent_at: Instant,
-    /// Index of the look for late commits, if it is one.
+    /// Index into `LateLooks` if the claim is a lookback.
     pub look: Option<usize>,
 }
 
-/// One session in the life of a slot. The answer of an earlier session says nothing about the current one.
+/// Identifies a session within its slot, so that a response from an earlier session doesn't affect the current one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct SessionId {
     pub slot: usize,
@@ -59,8 +59,8 @@ pub(super) struct Answer {
     pub outcome: Outcome,
 }
 
-/// Answers that the worker waits for. Each is read on a task, because unread ones hold up those behind them, and the main
-/// loop sometimes waits for a statement of its own.
+/// Pending responses. Each is read on its own task, because an unread response blocks later ones on the same session,
+/// and the main loop sometimes awaits a statement itself.
 #[derive(Default)]
 pub(super) struct Answers(pub JoinSet<Answer>);
 
@@ -70,7 +70,7 @@ impl Answers {
         session: SessionId,
         outcome: impl Future<Output = Outcome> + Send + 'static,
     ) -> AbortHandle {
-        // Each type of task takes long to compile, so they all have the same.
+        // Boxed so that all tasks share one type, which saves compile time.
         self.0.spawn(outcome.map(move |outcome| Answer { session, outcome }).boxed())
     }
 }
@@ -78,24 +78,24 @@ impl Answers {
 pub(super) enum Outcome {
     Connected(Result<Session, Error>),
     SessionEnded(Error),
-    /// The worker's own rows were written. The server's clock is there if a dashboard watches. Then the paused types of each
-    /// queue, if they could be read.
+    /// A heartbeat finished. Holds the server's clock if a dashboard is watching, and each queue's paused job types if
+    /// they could be read.
     Reported(Result<Option<ServerClock>, Error>, Vec<Option<Vec<String>>>),
     Claimed(SentClaim, Duration, Result<Claim, Error>),
     HeadChecked(HeadCheck, Result<Earliest, Error>),
-    /// A lost claim of this queue was undone, and so many jobs were given back.
+    /// A lost claim was undone. Holds the queue's index and the number of jobs given back.
     ClaimUndone(usize, u64),
-    /// The payload of a job under this token (`None`: its lease has moved), and the session for the next payload.
+    /// Holds the job, its token, its payload (`None` if the lease is lost), and the session to reuse.
     PayloadFetched(Key, String, Result<Option<String>, HandlerError>, Option<Session>),
     Recorded(usize, JobResults, Result<Finished, Error>),
 }
 
-/// The look at the head of the due order, after a claim that brought few jobs or none.
+/// A query for when the next job is due, sent after a claim that returned few jobs or none.
 pub(super) struct HeadCheck {
     pub queue: usize,
-    /// Whether the claim brought any.
+    /// Whether the preceding claim returned any jobs.
     pub got_jobs: bool,
-    /// Leases that may expire were left out.
+    /// The query ignores lease expiries.
     pub only_waiting: bool,
     pub claim_took: Duration,
 }

@@ -12,7 +12,7 @@ use crate::postgres::Error;
 use crate::queue::{self, Giveback};
 use crate::text::counted;
 
-/// How often unfinished jobs are given back at the end, if other sessions have locked their rows.
+/// How many times shutdown tries to give back unfinished jobs whose rows other sessions have locked.
 const TRIES: usize = 5;
 
 impl Run {
@@ -68,7 +68,7 @@ impl Run {
             if self.session().is_some() {
                 given_back += self.give_back(Stage::is_unstarted).await.0;
             }
-            // The answer to a claim isn't worth the whole grace time.
+            // Wait only `ANSWER_TIMEOUT` for a claim's response, not the whole grace time.
             if end.saturating_duration_since(now) + ANSWER_TIMEOUT < grace {
                 self.undo_claims();
             }
@@ -76,7 +76,7 @@ impl Run {
                 end = Instant::now();
             }
             let left = end.saturating_duration_since(Instant::now());
-            // A claim under way may still bring jobs, which must be given back, too.
+            // A claim in flight may still return jobs, which must be given back, too.
             let is_claiming = self.served.iter().any(|served| !served.claims.is_empty());
             let is_unstarted = |at| self.inflight.in_queue(at).all(|(_, job)| job.stage.is_unstarted());
             let can_end = self.inflight.is_empty() || self.session().is_some();
@@ -103,7 +103,7 @@ impl Run {
         }
     }
 
-    /// How long to wait for an answer now: no longer than the first lease of a job that still runs.
+    /// How long to wait for a response. While handlers run, the wait ends by the earliest lease deadline.
     fn answer_timeout(&mut self) -> Duration {
         self.inflight.update_deadlines();
         let left = |end: Instant| end.saturating_duration_since(Instant::now());
@@ -113,7 +113,7 @@ impl Run {
             .map_or(ANSWER_TIMEOUT, |end| left(end).min(ANSWER_TIMEOUT))
     }
 
-    /// Waits for the next answer or the next handler that ends, at most for `pause`.
+    /// Waits up to `pause` for a response to arrive or a handler to finish.
     async fn wait_for_end(&mut self, pause: Duration) {
         tokio::select! {
             biased;
@@ -123,8 +123,8 @@ impl Run {
         }
     }
 
-    /// Gives jobs back to the queues. An attempt that never began doesn't count. Returns how many were given back, and the last
-    /// error. The others stay in flight, because their rows or the table may be locked only for a moment.
+    /// Gives jobs back to the queues. An attempt that never began doesn't count. Returns the number given back and the
+    /// last error. Jobs that couldn't be given back stay in flight, because a row or table lock may be brief.
     async fn give_back(&mut self, which: impl Fn(&Stage) -> bool) -> (u64, Option<Error>) {
         let (mut given_back, mut failure) = (0, None);
         for at in 0..self.served.len() {
@@ -160,7 +160,6 @@ impl Run {
         (given_back, failure)
     }
 
-    /// Gives back all jobs that are left.
     async fn give_back_all(&mut self) -> u64 {
         let mut all = 0;
         let is_connected = self.session().is_some();

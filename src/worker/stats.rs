@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use crate::model::{Counters, Percentiles};
 
-/// Claims are frequent. An alert about slow ones must end soon after they are fast again.
+/// A short window, because claims are frequent and a slow-claim alert must clear soon after they speed up.
 pub(super) const CLAIMS_WINDOW: Duration = Duration::from_secs(20);
 /// Lost connections are rare, so their window is longer.
 pub(super) const RECOVERY_WINDOW: Duration = Duration::from_secs(600);
-/// Durations that are kept at most.
+/// Maximum number of durations in `Times`.
 const MOST: usize = 5_000;
 
 /// The newest durations of one kind.
@@ -48,20 +48,19 @@ impl Pace {
         self.0 = Some(self.0.map_or(new, |mean| mean + (new - mean) / 16.0));
     }
 
-    /// How many jobs this number of handlers begins within `time`; 0 before the first job has ended.
+    /// How many jobs `handlers` concurrent handlers can start within `time`; 0 until the first job has finished.
     pub(super) fn begun_within(&self, time: Duration, handlers: usize) -> usize {
         const LEAST: f64 = 1e-6;
         self.0.map_or(0, |mean| (handlers as f64 * time.as_secs_f64() / mean.max(LEAST)) as usize)
     }
 }
 
-/// Measurements of one queue.
 #[derive(Debug, Default)]
 pub(super) struct Stats {
     pub counters: Counters,
     /// From the wake-up to the first claim after it.
     pub wake: Times,
-    /// Claims that brought jobs: time on the server, without the network.
+    /// Server time of the claims that returned jobs, excluding the network.
     pub claim: Times,
 }
 

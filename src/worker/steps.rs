@@ -8,11 +8,11 @@ use chrono::TimeDelta;
 use crate::model::{Step, TimedStep};
 use crate::queue::ServerClock;
 
-/// Steps that are kept while nobody watches.
+/// Maximum number of steps to keep while no dashboard is watching.
 const KEEP: usize = 128;
-/// Similar steps within this time become one, so that a busy worker has at most 40 a second.
+/// Similar steps within this time are merged, so that a busy worker records at most 40 a second.
 const MERGE: Duration = Duration::from_millis(50);
-/// Each report repeats the steps of this time, so that a slow reader misses none.
+/// Each report repeats this many seconds of earlier steps, so that a slow reader misses none.
 const REPEAT_S: i64 = 3;
 
 #[derive(Debug, Default)]
@@ -34,7 +34,7 @@ impl Moments {
         }
     }
 
-    /// Adds jobs that were recorded as `done`, `failed` or `later`. The worker still has `left` others.
+    /// Adds a step for jobs recorded as `done`, `failed` or `later`. `left` is how many jobs the worker still holds.
     pub(super) fn finished(&mut self, now: Instant, ids: &[String], how: &str, left: u64) {
         if ids.is_empty() {
             return;
@@ -49,7 +49,7 @@ impl Moments {
         self.add(now, Step::Finished { jobs: ids.len() as u64, id, how: how.to_owned(), left });
     }
 
-    /// A scan ended without a job. That isn't worth a step if the scan only followed up on one that found some.
+    /// Adds a step for a scan that found no job, unless it was only a follow-up to a scan that found jobs.
     pub(super) fn found_nothing(&mut self, now: Instant) {
         let last = self.new.back().map(|(_, step)| step).or(self.reported.back().map(|m| &m.step));
         if matches!(last, Some(Step::Looked(_) | Step::Heard(_))) {
@@ -63,7 +63,7 @@ impl Moments {
             return None;
         }
         for (at, step) in self.new.drain(..) {
-            // The server's clock was read again since the last report, so it may be a bit off. Readers rely on the order.
+            // The estimate of the server's clock shifts between reports, but readers rely on increasing timestamps.
             let after = self.reported.back().map(|last| last.at + TimeDelta::microseconds(1));
             let at = after.map_or(clock.at(at), |after| clock.at(at).max(after));
             self.reported.push_back(TimedStep { at, step });
@@ -75,7 +75,7 @@ impl Moments {
     }
 }
 
-/// Adds a step to an earlier one of the same kind. Returns whether it was possible.
+/// Merges `step` into `earlier` if they are of the same kind. Returns whether they were merged.
 fn merge(earlier: &mut Step, step: &Step) -> bool {
     match (earlier, step) {
         (Step::Heard(n), Step::Heard(more)) => *n += more,

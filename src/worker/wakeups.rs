@@ -10,7 +10,7 @@ use crate::model::{ScanReason, Step, Wake};
 use crate::postgres::ListenState;
 
 impl Run {
-    /// Takes a wake-up. It leads to a scan of all queues, and counts as the reason in those that use its channel.
+    /// Handles a wake-up. All queues get scanned, but only queues on its channel count the scan as a notify scan.
     pub(super) fn take_wake_up(&mut self, wake: Result<Wake, RecvError>) {
         let now = Instant::now();
         let wake = match wake {
@@ -36,7 +36,7 @@ impl Run {
         let state = self.listen.borrow_and_update().clone();
         match state {
             ListenState::Up { generation, lost_at, phases, .. } if generation > self.listen_generation => {
-                // If the session was lost twice in one moment, only the last generation is seen here.
+                // After two reconnects in quick succession, only the latest generation is seen here.
                 if self.listen_generation > 0 {
                     let lost = i64::try_from(generation - self.listen_generation).unwrap_or(i64::MAX);
                     self.reconnects += lost - i64::from(self.is_listen_lost);
@@ -51,7 +51,7 @@ impl Run {
                 }
                 self.scan_all(reason, Instant::now());
             }
-            // Each failed attempt to reconnect reports this again.
+            // Every failed reconnect attempt reports `Down` again, so count only the first.
             ListenState::Down(_) if self.listen_generation > 0 && !self.is_listen_lost => {
                 self.is_listen_lost = true;
                 self.reconnects += 1;
@@ -94,8 +94,8 @@ impl Run {
             self.scan_all(ScanReason::Fallback, now);
         }
         if self.served.iter().any(|s| s.debounce.is_due(now)) {
-            // A wake-up scans all queues, so the next fallback scan can wait. But if a look from the head is slow, only a fallback
-            // scan is sure to look there.
+            // A wake-up scans all queues, so the next fallback scan can wait. But if claims from the head are slow,
+            // only a fallback scan is guaranteed to send one.
             if !self.served.iter().any(|served| served.late_looks.is_head_slow()) {
                 self.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
             }
@@ -108,7 +108,7 @@ impl Run {
         }
         for served in &mut self.served {
             if let Some((_, reason)) = served.next_scan().filter(|(at, _)| *at <= now) {
-                // Otherwise it follows up on an earlier scan.
+                // A timed scan with any other reason only follows up on an earlier scan.
                 if reason == ScanReason::Fallback {
                     served.note_scan_start(reason, now);
                 }

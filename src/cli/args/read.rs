@@ -1,4 +1,4 @@
-//! Reads the command line, and never repeats a password from it.
+//! Parses the command line. Error messages never echo a password.
 
 use std::ffi::OsString;
 
@@ -18,10 +18,10 @@ const MISPLACED: &str =
 const TOO_MANY: &str = "one argument too many, or a mistyped command; commands with arguments of their own take the database with -d";
 
 impl Cli {
-    /// Reads the command line. `--help` and `--version` are errors, too, as clap has it.
+    /// Parses the command line. As usual with clap, `--help` and `--version` are returned as errors.
     pub fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let mut args: Vec<OsString> = args.into_iter().collect();
-        // `-h` needs a host, but whoever ends the line with it wants help.
+        // `-h` takes a host, but a trailing `-h` means that the user wants help.
         if !args.iter().any(|arg| arg == "--") && args.last().is_some_and(|arg| arg == "-h") {
             args.pop();
             args.push("--help".into());
@@ -38,8 +38,8 @@ impl Cli {
     }
 }
 
-/// Finds a dashboard argument in front of a command. clap accepts it, but the command ignores it. It could then use the
-/// wrong database, or write in spite of `--read-only`.
+/// Finds a dashboard argument in front of a subcommand. clap accepts the argument, but the subcommand would ignore it
+/// and might use the wrong database, or write despite `--read-only`.
 fn find_ignored(command: &Command, matches: &ArgMatches) -> Option<clap::Error> {
     let (name, inner) = matches.subcommand()?;
     let is_given = |arg: &&Arg| {
@@ -59,7 +59,7 @@ fn has_misplaced_secret(matches: &ArgMatches) -> bool {
     let is_misplaced = |id: &str| {
         let mut values = matches.get_raw(id).into_iter().flatten().map(|value| value.to_string_lossy());
         values.any(|value| match id {
-            // A sentence may contain a colon and, some words later, an address.
+            // Free text can resemble `user:password@host`: a colon and, some words later, an email address.
             "reason" => without_secrets(&value) != value,
             _ => holds_secret(&value),
         })

@@ -1,4 +1,4 @@
-//! The scene of a drill: a scratch database with one queue, and the worker under test.
+//! The fixture of a drill: a scratch database with one queue, and the worker under test.
 
 use std::slice::from_ref;
 use std::sync::Arc;
@@ -71,7 +71,7 @@ impl<'a> Fixture<'a> {
         Ok(())
     }
 
-    /// A handler for jobs that take a moment. It records what it does in the log of this fixture.
+    /// A handler that takes 1 ms per job and records what it does in `self.log`.
     pub(super) fn handler(&self) -> DrillHandler {
         DrillHandler { log: self.log.clone(), takes: Duration::from_millis(1), hang: None }
     }
@@ -91,7 +91,7 @@ impl<'a> Fixture<'a> {
         self.worker.start(WorkerArgs { setup, handler })
     }
 
-    /// Waits until the queue has reached a state. Returns its last state even if it gave up.
+    /// Polls the queue's job counts until they satisfy `reached`. Returns the last counts, even on timeout.
     pub(super) async fn wait_for_tally(
         &self,
         reached: impl Fn(&Tally) -> bool,
@@ -99,7 +99,7 @@ impl<'a> Fixture<'a> {
         self.poll_until(async || self.queue.tally(&self.session).await, reached).await
     }
 
-    /// Calls `ask` until its answer is right. Returns the last answer even if it gave up.
+    /// Polls `ask` until its result satisfies `reached`. Returns the last result, even on timeout.
     pub(super) async fn poll_until<T>(
         &self,
         ask: impl AsyncFn() -> Result<T, Error>,
@@ -115,8 +115,8 @@ impl<'a> Fixture<'a> {
         }
     }
 
-    /// Stops the worker and compares the final state of the queue with `want`. Every finished job must have had its
-    /// effect once. `attempted` is how often effects should have been sent, if that is known. Adds all that to the report.
+    /// Stops the worker and adds the final checks to the report: the queue matches `want`, and each done job's effect
+    /// was applied once. `attempted` is the expected number of sent effects, if known.
     pub(super) async fn judge(
         &self,
         mut report: Report,

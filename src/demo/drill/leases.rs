@@ -15,7 +15,7 @@ use crate::queue::{self, EffectCount, NewJob, Tally};
 const LEASE: Duration = Duration::from_secs(2);
 const FALLBACK: Duration = Duration::from_secs(1);
 
-/// Settings of a worker that soon takes over the jobs of another one.
+/// Settings with a short lease and fallback interval, so that abandoned jobs are reclaimed quickly.
 fn successor() -> config::WorkerSettings {
     config::WorkerSettings { lease: LEASE, fallback: FALLBACK, ..settings() }
 }
@@ -37,7 +37,7 @@ pub(super) async fn worker_killed(fixture: &Fixture<'_>) -> Result<Report, DemoE
     Ok(report)
 }
 
-/// Adds jobs that take a worker process 30 s each, as it sleeps for the time in the payload. Other workers of drills
+/// Adds jobs that take 30 s each in a worker process, which sleeps for the time in the payload. In-process workers
 /// ignore the payload.
 async fn enqueue_slow(fixture: &Fixture<'_>, n: usize) -> Result<(), DemoError> {
     let slow = NewJob { payload: r#"{"ms": 30000}"#.to_owned(), ..jobs("drill", 1).remove(0) };
@@ -49,12 +49,12 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
     fixture.enqueue(1).await?;
     let end = Arc::new(Notify::new());
     let slow = DrillHandler { hang: Some(Hang::Until(end.clone())), ..fixture.handler() };
-    // It neither renews its lease before the job ends, nor has room to claim the job again.
+    // The late worker must not renew its lease during the job, or have a free slot to claim the job again.
     let once = config::WorkerSettings { lease: Duration::from_secs(3600), concurrency: 1, ..settings() };
     let late = fixture.start_worker(once, slow);
     fixture.poll_until(async || Ok(fixture.log.count_running()), |n| *n == 1).await?;
     let expired = queue::expire_leases(&fixture.session).await?;
-    // a log of its own, since here the job is meant to run twice at the same time
+    // Use a separate log, because this drill runs the job twice concurrently on purpose.
     let log = HandlerLog::new(fixture.conninfo.clone());
     let hanging = DrillHandler { log: log.clone(), hang: Some(Hang::AtOnce), ..fixture.handler() };
     let new_worker = fixture.start_worker(successor(), hanging);
@@ -62,7 +62,7 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
     end.notify_one();
     let effects = async || queue::count_effects(&fixture.session).await;
     let sent = fixture.poll_until(effects, |e| e.applied == 1).await?;
-    // a graceful stop, so that it tries to record the end of the job
+    // Stop gracefully, so that the late worker tries to record the job's result.
     late.stop().await;
     let after = fixture.queue.tally(&fixture.session).await?;
     new_worker.crash().await;
@@ -89,7 +89,7 @@ pub(super) async fn poison(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
         config::WorkerSettings { batch: 1, concurrency: 1, fallback: FALLBACK, ..settings() };
     let worker = fixture.start_worker(one_at_a_time, fixture.handler());
     fixture.wait_for_tally(|t| t.done == 50 && t.failed == 1).await?;
-    // 50 effects, and five attempts without one
+    // 55 attempts: 50 with an effect, plus the poison job's five failures.
     let want = Tally { done: 50, failed: 1, ..Tally::default() };
     fixture.judge(Report::default(), worker, want, Some(55)).await
 }
@@ -105,7 +105,7 @@ pub(super) async fn outbox_crash(fixture: &Fixture<'_>) -> Result<Report, DemoEr
     let began = Instant::now();
     let worker = fixture.start_worker(successor(), fixture.handler());
     fixture.wait_for_tally(|t| t.done == 10).await?;
-    // a wrong worker may mark messages SENT before it publishes them
+    // A faulty worker may mark messages SENT before it publishes them, so wait for the effects, too.
     fixture.poll_until(effects, |e| e.applied == 10).await?;
     let took = began.elapsed();
     let mut report = fixture.judge(Report::default(), worker, all_done(10), Some(15)).await?;
@@ -115,9 +115,9 @@ pub(super) async fn outbox_crash(fixture: &Fixture<'_>) -> Result<Report, DemoEr
     Ok(report)
 }
 
-/// Far less time than the running jobs need.
+/// The worker's grace period, far shorter than its running jobs.
 const GRACE: Duration = Duration::from_secs(1);
-/// Time to start and end a program on a busy machine.
+/// Extra time for a process to start and exit on a busy machine.
 const SPARE: Duration = Duration::from_secs(10);
 
 pub(super) async fn worker_stopped(fixture: &Fixture<'_>) -> Result<Report, DemoError> {

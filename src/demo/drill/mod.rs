@@ -1,6 +1,6 @@
 //! `pgwake drill`: breaks something, waits, and checks that no job was lost.
 //!
-//! The final state of the queue and the effects of the handlers count, never the wake-ups that arrived.
+//! A drill is judged by the queue's final state and the handlers' effects, never by which wake-ups arrived.
 
 mod drills;
 mod fixture;
@@ -30,10 +30,10 @@ pub struct Report {
     pub broken: Vec<String>,
     /// Final states, effects and other measurements.
     pub evidence: Vec<String>,
-    /// Seconds until the affected jobs were done, for each fault that pgwake recovered from. They count from the fault,
-    /// or from the moment when recovery was possible. After a restart of the server: until the next jobs were done.
+    /// Recovery time in seconds for each fault that pgwake recovered from. It starts at the fault, or when recovery
+    /// became possible, and ends when the affected jobs are done (after a server restart: the next few jobs).
     pub recoveries_s: Vec<f64>,
-    /// Seconds that the drill took without the start of the server.
+    /// Duration of the drill in seconds, excluding server startup.
     pub took_s: f64,
 }
 
@@ -68,7 +68,7 @@ pub fn recovery_p95(reports: &[Report]) -> Option<f64> {
 pub struct DrillOptions<'a> {
     pub server: Options,
     pub worker: &'a dyn Worker,
-    /// The longest that a drill waits for something to happen.
+    /// Timeout for each wait in a drill.
     pub patience: Duration,
 }
 

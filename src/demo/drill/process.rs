@@ -31,7 +31,7 @@ impl Process {
             .args(["work", &address, "--handler", "simulate", "--profile", fixture.queue.name()])
             .args(["--batch", "10", "--concurrency", "10"])
             .args(args)
-            // without the user's configuration
+            // Ignore the user's configuration file.
             .env("PGWAKE_CONFIG", "/dev/null")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -50,7 +50,7 @@ impl Process {
         Ok(self.0.kill().await?)
     }
 
-    /// Waits for the end. `None` if the process still runs after this time.
+    /// Waits for the process to exit. Returns `None` on timeout.
     pub(super) async fn wait(&mut self, within: Duration) -> Result<Option<ExitStatus>, DemoError> {
         Ok(timeout(within, self.0.wait()).await.ok().transpose()?)
     }

@@ -16,7 +16,7 @@ const JOBS: u64 = 400;
 
 pub(super) async fn server_restarted(fixture: &mut Fixture<'_>) -> Result<Report, DemoError> {
     fixture.enqueue(JOBS as usize).await?;
-    // jobs whose end could not be recorded run again when their leases expire
+    // Jobs whose result couldn't be recorded run again when their leases expire.
     let (lease, fallback) = (Duration::from_secs(5), Duration::from_secs(2));
     let slow = DrillHandler { takes: Duration::from_millis(50), ..fixture.handler() };
     let worker = fixture.start_worker(config::WorkerSettings { lease, fallback, ..settings() }, slow);
@@ -28,7 +28,7 @@ pub(super) async fn server_restarted(fixture: &mut Fixture<'_>) -> Result<Report
         fixture.server.control(move |server| server.restart(how)).await?;
         let up = began.elapsed();
         fixture.session = Session::connect(&fixture.conninfo, Purpose::Command).await?;
-        // more than were running, so that some of them must be new
+        // Wait for more jobs than were running, so that some must have been claimed after the restart.
         let enough = (before.done + 20).min(JOBS);
         let after = fixture.wait_for_tally(|t| t.done >= enough).await?;
         report.expect(after.done >= enough, || {
@@ -54,10 +54,10 @@ pub(super) async fn server_restarted(fixture: &mut Fixture<'_>) -> Result<Report
     fixture.judge(report, worker, all_done(JOBS), None).await
 }
 
-/// The notification queue holds 8 GB by default (manual: NOTIFY), and the warning begins at a tenth. The drill fills
-/// only the 200th part of that, and scales the limit down.
+/// The notification queue holds 8 GB by default (manual: NOTIFY), and pgwake warns at 10 %. The drill divides that
+/// threshold by this factor, so that it has less to fill.
 const SCALE: f64 = 200.0;
-/// About 8 kB each, which is twice the scaled limit.
+/// Notifications to send. At about 8 kB each, they add up to twice the scaled threshold.
 const NOTIFICATIONS: i64 = 1000;
 
 pub(super) async fn listener_holds_queue(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
@@ -106,7 +106,7 @@ pub(super) async fn listener_holds_queue(fixture: &Fixture<'_>) -> Result<Report
     fixture.judge(report, worker, all_done(21), Some(21)).await
 }
 
-/// Sessions that probably listen and have been in a transaction for long.
+/// Pids of probable listeners that are in a long-running transaction.
 fn find_suspects(sample: &Option<Sample>) -> Vec<i32> {
     let sessions = sample.as_ref().and_then(|s| s.sessions.current());
     let is_suspect = |marks: &[SessionMark]| {

@@ -42,8 +42,8 @@ pub(super) async fn one_commit(fixture: &Fixture<'_>) -> Result<Report, DemoErro
     Ok(report)
 }
 
-/// Commits one job while the startup scan runs and can't see it any more, and another one long after it was due, when
-/// the worker has already claimed a later job. Without their wake-ups, only a fallback scan would find them.
+/// Commits one job after the startup scan has taken its snapshot. Commits a second job long after it was due, when the
+/// worker has already claimed a later job. Without their wake-ups, only a fallback scan would find the two.
 pub(super) async fn late_commit(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
     let producer = Session::connect(&fixture.conninfo, Purpose::Command).await?;
     queue::shut_gate(&producer).await?;
@@ -68,7 +68,7 @@ pub(super) async fn late_commit(fixture: &Fixture<'_>) -> Result<Report, DemoErr
     Ok(report)
 }
 
-/// Waits until this many jobs are done. The last of them was committed late.
+/// Measures the time until `jobs` jobs are done. The last of them is the job that was committed late.
 async fn time_late_job(
     fixture: &Fixture<'_>,
     jobs: u64,
@@ -101,7 +101,7 @@ pub(super) async fn wakeups_lost(fixture: &Fixture<'_>) -> Result<Report, DemoEr
     for done in [10, 20, 30] {
         fixture.enqueue_quiet(10).await?;
         let began = Instant::now();
-        // without its fallback scan, a worker would leave the jobs forever
+        // Give up eventually: a worker without a fallback scan would never find these jobs.
         let given_up = || began.elapsed() > bound + SLACK;
         fixture.poll_until(tally, |t| t.done == done || given_up()).await?;
         times.push(began.elapsed());
@@ -132,7 +132,7 @@ pub(super) async fn cut_listener(fixture: &Fixture<'_>, cuts: &[Cut]) -> Result<
     let mut done = 0;
     let mut seen = Vec::new();
     for cut in cuts.iter().copied() {
-        // cut it while jobs run: none of them may be started again
+        // Cut the LISTEN session while jobs run. None of the jobs may start a second time.
         wait_for_new_listener(fixture, &mut seen).await?;
         fixture.enqueue(5).await?;
         let running = fixture.wait_for_tally(|t| t.running == 5).await?.running;
@@ -147,13 +147,13 @@ pub(super) async fn cut_listener(fixture: &Fixture<'_>, cuts: &[Cut]) -> Result<
         }
         done += 5;
         fixture.wait_for_tally(|t| t.done == done).await?;
-        // with an idle worker, only its next scan can find the jobs that follow
+        // Once the worker is idle, only a new scan can find the jobs added below.
         wait_until_idle(fixture).await?;
         let began = if cut == Cut::Frozen {
             fixture.enqueue(10).await?;
             began
         } else {
-            // before the cut, as the scan after the reconnect must find them
+            // Add the jobs before the cut, because the scan after the reconnect must find them.
             fixture.enqueue_quiet(10).await?;
             let began = Instant::now();
             queue::terminate_listeners(&fixture.session).await?;
@@ -174,8 +174,8 @@ pub(super) async fn cut_listener(fixture: &Fixture<'_>, cuts: &[Cut]) -> Result<
     fixture.judge(report, worker, all_done(all), Some(all)).await
 }
 
-/// Waits until the worker's sessions have been idle for a while, or, if it opens a session for each scan, until it has
-/// had none for a while.
+/// Waits until the worker's sessions have been idle for `IDLE_S`. A worker that connects for each scan counts as idle
+/// once it has had no session for that long.
 async fn wait_until_idle(fixture: &Fixture<'_>) -> Result<(), DemoError> {
     let none_since = Cell::new(None::<Instant>);
     let idle = async || queue::seconds_idle(&fixture.session).await;

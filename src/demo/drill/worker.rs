@@ -38,12 +38,12 @@ impl RunningWorker {
     }
 }
 
-/// A kind of worker that drills can run with. A drill that no worker can fail proves nothing, so the tests also run
-/// each drill with a worker that is wrong on purpose.
+/// A worker implementation to run drills against. A drill that can't fail proves nothing, so the tests also run each
+/// drill against a deliberately faulty worker.
 pub trait Worker: Send + Sync {
     fn start(&self, args: WorkerArgs) -> RunningWorker;
 
-    /// The program that behaves like `pgwake`, with its first arguments, for drills that need a process.
+    /// A `pgwake`-compatible program and its leading arguments, for drills that need a separate process.
     fn program(&self) -> Vec<OsString>;
 }
 
@@ -63,14 +63,14 @@ impl Worker for PgwakeWorker {
     }
 }
 
-/// Handlers retry their effects for this long while the server is away.
+/// Handlers retry their effects for this long while the server is down.
 const SEND_WITHIN: Duration = Duration::from_secs(30);
 
-/// Records what handlers do: their effects in a table, on a session of its own, and in memory which jobs are running.
+/// Records what handlers do. Effects go into a table through a separate session. Running jobs are tracked in memory.
 pub(super) struct HandlerLog {
     conninfo: Conninfo,
     session: tokio::sync::Mutex<Option<Session>>,
-    /// For each job, a value that is shared with every handler that runs it.
+    /// One `Arc` per job. Each handler running the job holds a clone, so the reference count shows how many there are.
     running: Mutex<BTreeMap<String, Arc<()>>>,
     overlaps: AtomicU64,
 }
@@ -99,14 +99,14 @@ impl HandlerLog {
     fn start(&self, key: &str) -> Arc<()> {
         let mut running = self.running.lock();
         let job = running.entry(key.to_owned()).or_default().clone();
-        // This log and this handler have one each.
+        // The map and this handler hold one reference each. A third belongs to another handler.
         if Arc::strong_count(&job) > 2 {
             self.overlaps.fetch_add(1, Ordering::Relaxed);
         }
         job
     }
 
-    /// Records an attempt, with its effect or without, and reconnects as often as necessary.
+    /// Records an attempt, with or without its effect. Reconnects and retries for up to `SEND_WITHIN`.
     async fn record(&self, key: &str, with_effect: bool) -> Result<(), Error> {
         let end = Instant::now() + SEND_WITHIN;
         loop {
@@ -136,7 +136,7 @@ pub(super) const POISON: &str = "poison";
 #[derive(Clone)]
 pub(super) enum Hang {
     AtOnce,
-    /// Before the effect, but only until the drill lets it go on.
+    /// Before the effect, but only until the drill notifies the handler.
     Until(Arc<Notify>),
     /// Before the effect if the job's id is odd, after it if it's even.
     AroundEffect,

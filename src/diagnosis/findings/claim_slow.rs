@@ -1,4 +1,4 @@
-//! The statement that claims jobs takes long.
+//! The statement that claims jobs is slow.
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::text::millis;

@@ -6,8 +6,8 @@ use crate::text::{age, percent};
 
 finding!("claim-success", "claims bring no jobs", Warn, Lasts::Fact);
 
-/// The share covers a minute, so it's still low after a repair, while a backlog drains. It matters only if jobs wait for longer
-/// than this, in seconds.
+/// A low success rate counts only if jobs have waited this many seconds. The rate covers a minute, so it stays low
+/// after a fix, while the backlog drains.
 const WAITS: f64 = 5.0;
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -12,7 +12,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let figure = counted(*expired, "lease");
     let first = facts.expired_leases().filter_map(|l| l.expires).min();
     let overdue = first.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
-    // Ready jobs and expired leases are claimed in one order, so behind older jobs a lease only waits for its turn.
+    // Ready jobs and expired leases share one claim order, so a lease behind older jobs is just waiting its turn.
     if *expired == 0 || overdue <= facts.fallback_s || facts.oldest() > overdue {
         return Judged::good(figure);
     }

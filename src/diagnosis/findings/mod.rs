@@ -8,7 +8,7 @@ macro_rules! findings {
     ($($module:ident)*) => {
         $(mod $module;)*
 
-        /// Every finding. What stops the queue comes before what slows it down.
+        /// All findings. Problems that stop the queue come before problems that slow it down.
         pub static FINDINGS: &[Finding] = &[$($module::FINDING),*];
     };
 }
@@ -55,7 +55,7 @@ pub fn is_server_wide(finding: &Finding) -> bool {
     SERVER_WIDE.contains(&finding.name)
 }
 
-/// Returns the finding with that name, and its place in the list.
+/// Looks up a finding by name, along with its index in `FINDINGS`.
 pub fn find(name: &str) -> Option<(usize, &'static Finding)> {
     FINDINGS.iter().enumerate().find(|(_, f)| f.name == name)
 }

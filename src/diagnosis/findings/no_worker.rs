@@ -6,7 +6,7 @@ use crate::text::{ago, count, counted};
 
 finding!("no-worker", "no worker alive", Critical, Lasts::Fact);
 
-/// Reports of workers that are older than this don't explain the jobs that are being done.
+/// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
 const RECENT: f64 = 20.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -45,7 +45,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(format!("{} due", count(due))).because(format!("{what} · {last}"))
 }
 
-/// Whether workers that don't report finish jobs. The rate is calculated from counts, so a small one may be noise.
+/// Whether workers without heartbeats are finishing jobs. The rate is derived from counts, so a low rate may be noise.
 fn is_done_by_others(facts: Facts<'_>) -> bool {
     let s = facts.sample;
     let has_recent_report = s

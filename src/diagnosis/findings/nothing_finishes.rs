@@ -1,4 +1,4 @@
-//! Workers hold jobs and finish none, while others wait.
+//! Workers hold jobs but finish none, while more jobs wait.
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::model::{Lease, TypeCount};
@@ -6,10 +6,10 @@ use crate::text::{age, counted};
 
 finding!("nothing-finishes", "running, but nothing finishes", Warn, Lasts::Fact);
 
-/// Seconds without a new or a finished job, if jobs don't usually take long.
+/// Seconds without a job starting or finishing that count as a stall. Slow job types get longer (`twice_as_usual`).
 const STANDSTILL: f64 = 15.0;
 
-/// Twice the time that running jobs usually take, in seconds. 0 if it's unknown.
+/// Twice the p95 run time of the slowest job type now running, in seconds. 0 if unknown.
 fn twice_as_usual(facts: Facts<'_>, leases: &[Lease]) -> f64 {
     let runs = |t: &&TypeCount| leases.iter().any(|lease| lease.job_type == t.job_type);
     let types = facts.backlog.and_then(|b| b.done.current()).map_or(&[][..], |done| &done.types);

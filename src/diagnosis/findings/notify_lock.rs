@@ -1,4 +1,4 @@
-//! Commits with a wake-up wait for the lock that lets only one of them through.
+//! Commits that send a wake-up are waiting for the NOTIFY commit lock, which serializes them.
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::model::{NotifyLock, locker_name};

@@ -1,4 +1,4 @@
-//! A transaction, a replication slot or a standby keeps dead rows in the table, and everything that reads the queue has to walk past them.
+//! A transaction, replication slot or standby holds back VACUUM, so every read of the queue has to skip dead rows.
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::model::VacuumBlockerKind;
@@ -11,7 +11,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(found) = reading.current() else { return Judged::unread(reading) };
     let Some(old) = found else { return Judged::good("none") };
     let name = old.pin.who();
-    // For a standby, the seconds are its delay.
+    // For a standby, `seconds` is the replication lag, not a transaction's age.
     let open = old.pin.seconds.filter(|_| old.pin.kind != VacuumBlockerKind::Standby);
     let lasted = open.map_or_else(String::new, |s| format!(", open for {}", age(s)));
     Judged::bad(name.clone()).because(format!(

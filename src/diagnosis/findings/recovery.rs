@@ -1,4 +1,4 @@
-//! Workers need long to recover from a lost connection.
+//! Workers are slow to recover from a lost connection.
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::text::age;

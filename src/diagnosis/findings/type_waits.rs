@@ -1,4 +1,4 @@
-//! Jobs of one type wait, while others are done or no worker claims this type.
+//! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::model::TypeCount;
@@ -6,9 +6,9 @@ use crate::text::{age, count};
 
 finding!("type-waits", "one type of job waits", Warn, Lasts::Fact);
 
-/// Jobs of one type are skipped if they wait this many times as long as those of any other.
+/// A job type counts as skipped if it has waited this many times as long as any other type.
 const SKIPPED: f64 = 10.0;
-/// Two ages of the same job differ by less than this, in seconds.
+/// Tolerance for comparing two measurements of the same job's age, in seconds.
 const SAME: f64 = 1.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -18,7 +18,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(ready) = backlog.ready.current() else { return Judged::unread(&backlog.ready) };
     let oldest = |t: &TypeCount| t.edge.unwrap_or(0.0);
     let is_open = |t: &&TypeCount| !facts.pauses().iter().any(|pause| pause.covers(&t.job_type));
-    // Since these counts, the oldest job may have been claimed. Then no job in the sample is as old.
+    // A type's oldest job may have been claimed since the backlog was read. If so, the sample has no job that old.
     let since = (facts.sample.taken_at - backlog.taken_at).as_seconds_f64();
     let first = facts.sample.vitals.oldest_ready.current();
     let still_waits =

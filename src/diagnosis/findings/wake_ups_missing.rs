@@ -6,11 +6,11 @@ use crate::text::{age, percent};
 
 finding!("wake-ups-missing", "wake-ups don't arrive", Warn, Lasts::Fact);
 
-/// Idle workers claim a job sooner than this if a wake-up arrives, in seconds.
+/// When wake-ups work, an idle worker claims a job within this many seconds.
 const NOT_WOKEN: f64 = 2.0;
-/// The same if pgwake hears no wake-ups either.
+/// Shorter limit on a job's wait, in seconds, for when pgwake's own listener receives no wake-ups either.
 const NOT_ANNOUNCED: f64 = 0.5;
-/// Share of the time in which jobs of a library may wait although nothing runs.
+/// For another library's queue: the tolerated share of time in which jobs are due but nothing runs.
 const IDLE_WAITS: f64 = 0.3;
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -20,7 +20,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let vitals = &facts.sample.vitals;
     let workers = facts.workers().unwrap_or_default();
     let is_silent = facts.heard.is_some_and(|heard| heard.is_silent && heard.longest_wait_s >= NOT_ANNOUNCED);
-    // No wake-up says when a job is due later. pgwake's workers know it, those with the SQL functions look every 30 s.
+    // No wake-up is sent when a scheduled job becomes due. pgwake's workers track due times, but workers that use the
+    // SQL functions only poll every 30 s.
     let are_idle =
         facts.is_idle() && facts.oldest() >= NOT_WOKEN && workers.iter().any(|worker| !worker.uses_sql());
     if may_claim(facts) && (is_silent || are_idle) {
@@ -43,8 +44,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
 }
 
-/// Another library's workers don't report. But if wake-ups are sent, and jobs wait although nothing runs, workers don't hear
-/// them.
+/// Judges another library's queue, whose workers send no heartbeats. If wake-ups are sent but jobs wait while nothing
+/// runs, the workers aren't receiving the wake-ups.
 fn judge_library(facts: Facts<'_>) -> Judged {
     let waits = &facts.sample.evidence.idle_waits;
     let Some(share) = waits.current() else { return Judged::unread(waits) };
@@ -55,7 +56,7 @@ fn judge_library(facts: Facts<'_>) -> Judged {
     ))
 }
 
-/// Whether a worker could claim. Locks and errors are other reasons why jobs wait.
+/// Whether any worker could claim jobs now. If not, the wait has another cause, such as a lock or claim errors.
 fn may_claim(facts: Facts<'_>) -> bool {
     let workers = facts.workers().unwrap_or_default();
     let has_budget = workers.iter().any(|w| w.types.is_empty() && w.budget != BudgetState::Waiting);

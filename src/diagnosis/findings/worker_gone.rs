@@ -1,4 +1,4 @@
-//! A dead worker, whose leases keep other workers from its jobs for long.
+//! A dead worker holds leases that won't expire soon, so no other worker can claim those jobs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let gone: BTreeSet<&str> = facts.gone_workers().map(|w| w.name.as_str()).collect();
     let left = |l: &Lease| l.expires.map_or(f64::INFINITY, |at| (at - s.taken_at).as_seconds_f64());
-    // A job may be late by that much anyway.
+    // Ignore leases that expire within `oldest_ready_s`, because any job is allowed to wait that long.
     let is_long = |l: &&Lease| left(l) > facts.limits.oldest_ready_s;
     let mut workers: BTreeMap<&str, (u64, f64)> = BTreeMap::new();
     for lease in leases.iter().filter(|l| gone.contains(l.holder.as_str())).filter(is_long) {

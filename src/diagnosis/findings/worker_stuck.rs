@@ -5,13 +5,13 @@ use crate::model::{BudgetState, WorkerRow};
 
 finding!("worker-stuck", "a worker claims nothing", Warn, Lasts::Fact);
 
-/// Every worker looks for jobs after each fallback interval. Its report may come this much later, in seconds.
+/// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.
 const REPORT: f64 = 10.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(workers) = facts.workers() else { return Judged::unread(&facts.sample.workers) };
     let longest = facts.fallback_s + REPORT;
-    // One that runs long jobs has no room for more.
+    // A worker that is running long jobs may have no capacity to claim more.
     let is_busy = |w: &WorkerRow| {
         facts.sample.holders.current().is_none_or(|all| all.iter().any(|h| h.name == w.name))
     };
@@ -19,7 +19,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.oldest() <= longest || facts.is_blocked() {
         return Judged::good("none");
     }
-    // If nothing runs, a healthy worker for all types would have claimed the oldest job at its last look.
+    // If nothing is running, a healthy worker for all job types would have claimed the oldest job in its last scan.
     let is_idle = |w: &WorkerRow| {
         w.idle_s.is_some_and(|idle| idle > longest) || w.types.is_empty() && facts.is_idle()
     };

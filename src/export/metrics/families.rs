@@ -17,7 +17,7 @@ pub struct Family {
 pub(super) enum Value {
     Sample(fn(&Sample) -> Option<f64>),
     Backlog(fn(&Backlog) -> Option<f64>),
-    /// It needs other data, too.
+    /// Computed in `page.rs`, because the metric needs other data or labels.
     Other,
 }
 
@@ -30,7 +30,7 @@ impl Family {
         Self { value: Value::Backlog(value), ..self }
     }
 
-    /// Counters start at 0 with the exporter and only grow.
+    /// The Prometheus metric type. Counters start at 0 when the exporter starts, and only grow.
     pub fn kind(&self) -> &'static str {
         if self.name.ends_with("_total") { "counter" } else { "gauge" }
     }

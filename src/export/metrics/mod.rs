@@ -1,7 +1,7 @@
 //! Metrics for Prometheus, in the text exposition format 0.0.4.
 //!
-//! Unknown metrics are missing, never 0. So are those of a server that doesn't answer, because old values would look like
-//! a queue that stands still. Labels have few values, so job types, workers and pids aren't among them.
+//! Unknown metrics are omitted, never 0. Database metrics are also omitted while the server doesn't respond: old values
+//! would look like a stalled queue. To keep cardinality low, job types, workers and pids aren't labels.
 
 mod families;
 mod page;
@@ -113,7 +113,7 @@ impl Exporter {
                 };
             }
             Event::Wake(wake) => {
-                // Only known channels, because others would add labels that anyone can choose.
+                // Count only known channels, or anyone could create arbitrary label values.
                 if let Some(n) = self.wakes.get_mut(&wake.channel) {
                     *n += wake.count;
                 }
@@ -127,7 +127,6 @@ impl Exporter {
         self.server.is_some() && self.fresh(mono).next().is_some()
     }
 
-    /// The queues whose newest sample isn't stale.
     fn fresh(&self, mono: Duration) -> impl Iterator<Item = (&String, &Sample)> {
         self.queues.iter().filter_map(move |(name, queue)| {
             let (sample, arrived) = queue.sample.as_ref()?;
@@ -136,7 +135,7 @@ impl Exporter {
         })
     }
 
-    /// The newest backlog, unless two more should have arrived since.
+    /// The newest backlog, unless it's more than 2.5 sampling intervals old.
     fn backlog<'a>(&'a self, sample: &'a Sample) -> Option<&'a Backlog> {
         let longest = |b: &Backlog| b.interval_ms as f64 / 1e3 * 2.5;
         let age = |b: &Backlog| (sample.taken_at - b.taken_at).as_seconds_f64();
@@ -168,7 +167,7 @@ mod tests {
         }
     }
 
-    /// Done jobs and reconnects after each sample. The first one is taken at second 100.
+    /// Totals of done jobs and reconnects after each sample. The first sample is taken at second 100.
     fn totals(samples: &[&[WorkerRow]]) -> Vec<(i64, i64)> {
         let mut totals = WorkerTotals::default();
         let add = |(i, rows): (usize, &&[WorkerRow])| {
@@ -200,7 +199,7 @@ mod tests {
     fn another_process_with_the_same_name_starts_at_zero() {
         let passes: &[&[WorkerRow]] = &[&[row("a", 0, 500)], &[row("a", 0, 510)], &[row("a", 101, 40)]];
         assert_eq!(totals(passes), [(0, 0), (10, 1), (50, 5)]);
-        // Even if it has done more than the one before.
+        // A new process counts from zero even if it has done more jobs than its predecessor.
         let passes: &[&[WorkerRow]] = &[&[row("a", 0, 10)], &[row("a", 101, 40)]];
         assert_eq!(totals(passes), [(0, 0), (40, 4)]);
         let elsewhere = WorkerRow { host: "other".to_owned(), ..row("a", 0, 40) };

@@ -14,7 +14,7 @@ use crate::model::{Backlog, COMMIT, Quality, Reading, Sample, ScanReason, VERSIO
 struct Page(BTreeMap<&'static str, String>);
 
 impl Page {
-    /// Adds a metric, if its value is known. `labels` are values for the labels of the family, in its order.
+    /// Adds a metric if its value is known. `labels` are the label values, in the order of `Family::labels`.
     fn put(&mut self, name: &str, labels: &[&str], value: impl Into<Option<f64>>) {
         let Some(value) = value.into() else { return };
         let Some(family) = family(name).filter(|f| f.labels.len() == labels.len()) else {
@@ -41,7 +41,7 @@ impl Page {
         }
     }
 
-    /// Adds the metrics that have this number of labels, and can be read from a sample or a backlog alone.
+    /// Adds every metric that has `labels.len()` labels and can be computed from the sample or the backlog alone.
     fn put_known(&mut self, labels: &[&str], s: &Sample, backlog: Option<&Backlog>) {
         for family in FAMILIES.iter().filter(|f| f.labels.len() == labels.len()) {
             let value = match family.value {
@@ -86,7 +86,7 @@ pub(super) fn render(x: &Exporter, mono: Duration) -> String {
     }
     if let Some(server) = x.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
-        // All samples of a pass hold the same figures of the server.
+        // All samples of a pass have the same server-wide figures, so use the first.
         if let Some((_, sample)) = x.fresh(mono).next() {
             page.put_known(&[], sample, x.backlog(sample));
         }
@@ -98,7 +98,7 @@ pub(super) fn render(x: &Exporter, mono: Duration) -> String {
     page.text()
 }
 
-/// The totals stay even if the server is gone, because counters must not disappear.
+/// Adds the workers' totals, even while the server is down, because counters must not disappear.
 fn add_worker_totals(page: &mut Page, name: &str, queue: &QueueData) {
     if !queue.totals.known {
         return;
@@ -139,7 +139,7 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
     page.put_count("pgwake_expired_leases", "pgwake_expired_leases_capped", &[name], &s.counts.expired);
 }
 
-/// Alerts of the server are the same for every queue, so they appear once and without a queue.
+/// Adds a queue's alerts. Server-wide alerts are added only once (`is_first`), with an empty queue label.
 fn add_alerts(page: &mut Page, x: &Exporter, s: &Sample, is_first: bool) {
     let facts = x.tracker.facts(s);
     for (alert, state) in x.tracker.alerts(&s.queue) {

@@ -26,12 +26,12 @@ use crate::text::clean;
 use start::{Encryption, allowed_encryption, log_in, start_over_tcp};
 pub(super) use start::{Messages, Started};
 
-/// Reason of a failed attempt. It decides what is tried next, as in libpq.
+/// Why a connection attempt failed. As in libpq, this decides what is tried next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FailureKind {
-    /// No answer, or a lost connection. The next address follows.
+    /// No response, or the connection was lost. The next address is tried.
     Lost,
-    /// The server isn't what target_session_attrs asks for. The next host follows.
+    /// The server doesn't match target_session_attrs. The next host is tried.
     Unwanted,
     /// The server refused the login. No other host is tried, because a wrong password is wrong there, too.
     Refused,
@@ -62,7 +62,7 @@ impl Failure {
         Self { encrypted: true, ..Self::new(FailureKind::Tls, message) }
     }
 
-    /// Whether to try again with TLS if it failed without, or the other way round. Manual: `sslmode`.
+    /// Whether to retry with TLS after a plaintext attempt, or vice versa. Manual: `sslmode`.
     fn allows_other_encryption(&self, encryption: Encryption) -> bool {
         let definite = matches!(self.sqlstate.as_deref(), Some("53300" | "57P03" | "3D000"));
         match self.kind {
@@ -72,7 +72,7 @@ impl Failure {
         }
     }
 
-    /// Whether no other host is tried.
+    /// Whether to give up without trying the remaining hosts.
     fn is_final(&self) -> bool {
         match self.kind {
             FailureKind::Lost | FailureKind::Unwanted => false,
@@ -83,12 +83,11 @@ impl Failure {
     }
 }
 
-/// For each list of hosts and kind of server, the host that accepted the last connection. It comes first, because after a failover
-/// each attempt at a dead one may take the whole `connect_timeout`. If any kind will do, the order of the list counts.
+/// The host that last accepted a connection, by host list and target_session_attrs. It's tried first, because after a
+/// failover each dead host may cost a whole `connect_timeout`. With `any`, hosts are always tried in list order.
 static LAST: Mutex<BTreeMap<Vec<String>, String>> = Mutex::new(BTreeMap::new());
 
-/// Connects to the first host that accepts the connection, and returns its `host:port`, too. The error has the answer of each
-/// host.
+/// Connects to the first host that accepts, and also returns its `host:port`. The error lists each host's failure.
 pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
     let mut failures = Vec::new();
     let mut names: Vec<String> = conninfo.hosts.iter().map(Endpoint::host_and_port).collect();
@@ -156,7 +155,7 @@ async fn try_endpoint(
         let direct = with_direct_option(config);
         let attempt = async {
             match connect_address(conninfo, endpoint, target, &direct).await {
-                // a pooler refuses the option; without it, the session knows that there is a pooler
+                // A pooler refused `DIRECT_OPTION`. Retry without it: its absence marks the session as pooled.
                 Err(e) if session_settings::is_option_refused(e.sqlstate.as_deref(), &e.message) => {
                     connect_address(conninfo, endpoint, target, config).await
                 }
@@ -250,7 +249,7 @@ async fn ensure_wanted(mut started: Started, wanted: TargetSessionAttrs) -> Resu
     }
     let answer = tokio::select! {
         answer = started.client.simple_query(SERVER_STATE) => answer,
-        // the answer only arrives while the messages are read
+        // the query only completes while the connection's message stream is polled
         ended = started.stream.by_ref().try_for_each(|_| ready(Ok(()))) => match ended {
             Ok(()) => return Err(Failure::new(FailureKind::Lost, "the server closed the connection")),
             Err(e) => Err(e),
@@ -281,7 +280,7 @@ async fn ensure_wanted(mut started: Started, wanted: TargetSessionAttrs) -> Resu
 }
 
 fn connect_error(conninfo: &Conninfo, mut failures: Vec<(String, Failure)>) -> Error {
-    // if a host answered on one of its addresses, silence on the others doesn't matter
+    // if a host responded on one address, don't report that its other addresses were unreachable
     let host = |label: &str| label.split(' ').next().unwrap_or_default().to_owned();
     let answered = failures.iter().filter(|(_, failed)| failed.kind != FailureKind::Lost);
     let answered: Vec<String> = answered.map(|(label, _)| label.clone()).collect();
@@ -318,7 +317,7 @@ fn driver_config(conninfo: &Conninfo, endpoint: &Endpoint, application_name: &st
         .user(&conninfo.user)
         .dbname(&conninfo.dbname)
         .application_name(application_name)
-        // pgwake itself asks the server for TLS, so the driver begins with the handshake
+        // pgwake sends the SSLRequest itself, so the driver must start directly with the TLS handshake
         .ssl_mode(SslMode::Disable)
         .ssl_negotiation(SslNegotiation::Direct)
         .channel_binding(match conninfo.tls.channel_binding {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 
-/// Silence before the first probe, time between probes, and their number. The operating system would take two hours to
-/// find a dead connection, this takes a minute.
+/// Idle time before the first probe, probe interval, and probe count. These detect a dead connection in a minute. The
+/// operating system's defaults would take two hours.
 const KEEPALIVE: (Duration, Duration, u32) = (Duration::from_secs(30), Duration::from_secs(10), 3);
 
 /// Time that sent data may stay unacknowledged.

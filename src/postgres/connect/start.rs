@@ -49,7 +49,7 @@ pub(super) async fn start_over_tcp(
         .map_err(|e| Failure::new(FailureKind::Refused, e.to_string()))?;
     let answer = async {
         socket.write_all(&SSL_REQUEST).await?;
-        // exactly one byte: an attacker could send more before the encryption starts
+        // read exactly one byte, because an attacker could inject more data before encryption starts
         socket.read_u8().await
     };
     match answer.await.map_err(Failure::io)? {
@@ -81,7 +81,7 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         && let Some(why) = e.source().and_then(|inner| inner.downcast_ref::<io::Error>())
     {
         return match why.get_ref().and_then(|inner| inner.downcast_ref()) {
-            // the message of our own verifier, without the prefix of rustls
+            // our own verifier's message, without the prefix that rustls adds
             Some(rustls::Error::General(why)) => Failure::tls(why),
             _ => Failure::tls(why.to_string()),
         };

@@ -4,7 +4,7 @@ use super::settings::{ConninfoError, Settings, err};
 use crate::model::text_enum;
 use crate::text::clean;
 
-/// The value of a keyword, one of `all`. `word` is how it's written.
+/// Parses a keyword's value as one of `all`. `word` returns the spelling of each choice.
 pub(super) fn choose<T: Copy>(
     s: &Settings,
     keyword: &str,
@@ -12,7 +12,7 @@ pub(super) fn choose<T: Copy>(
     word: fn(T) -> &'static str,
 ) -> Result<Option<T>, ConninfoError> {
     let Some(text) = s.get(keyword) else { return Ok(None) };
-    // as in libpq, only TLS versions may be in upper or lower case
+    // as in libpq, only TLS versions are case-insensitive
     let any_case = keyword.ends_with("_protocol_version");
     let matches = |word: &str| word == text || any_case && word.eq_ignore_ascii_case(text);
     if let Some(value) = all.iter().find(|value| matches(word(**value))) {

@@ -9,7 +9,7 @@ use crate::text::clean;
 
 const DEFAULT_PORT: u16 = 5432;
 
-/// Usual folders of Unix sockets: Debian, and PostgreSQL itself.
+/// Default Unix socket folders of Debian and of upstream PostgreSQL.
 const SOCKET_FOLDERS: [&str; 2] = ["/var/run/postgresql", "/tmp"];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,17 +21,17 @@ pub enum Host {
 /// Host and port of a server, and the password for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
-    /// Name that a certificate must have, and that is looked up if there is no `hostaddr`.
+    /// The server's certificate is checked against this name. It's resolved only if there is no `hostaddr`.
     pub host: Host,
     pub hostaddr: Option<IpAddr>,
     pub port: u16,
     pub password: Option<Secret>,
-    /// The name was given, and not only an address.
+    /// Whether `host` was given explicitly, rather than taken from `hostaddr` or the default.
     pub named: bool,
 }
 
 impl Endpoint {
-    /// `host:port`, or `[folder]:port` for a socket, cleaned.
+    /// `host:port`, or `[folder]:port` for a socket, sanitized for display.
     pub fn host_and_port(&self) -> String {
         clean(&match &self.host {
             Host::Tcp(name) if name.contains(':') => format!("[{name}]:{}", self.port),
@@ -74,7 +74,7 @@ pub(super) fn read_endpoints(s: &Settings) -> Result<Vec<Endpoint>, ConninfoErro
         let port = match ports.get(if ports.len() > 1 { i } else { 0 }).map_or("", |p| p.trim()) {
             "" => DEFAULT_PORT,
             text => text.parse().ok().filter(|port| *port > 0).ok_or_else(|| {
-                // not quoted, because it may be a password: -p means that in MySQL
+                // the error omits the value, which may be a password: -p is MySQL's password option
                 let why = "must be a number from 1 to 65535; to give a password, set PGPASSWORD";
                 ConninfoError(format!("{} {why}", s.locate("port")))
             })?,
@@ -99,7 +99,7 @@ pub(super) fn read_endpoints(s: &Settings) -> Result<Vec<Endpoint>, ConninfoErro
             (None, Some(address)) => Host::Tcp(address.to_string()),
             (None, None) => default_host(port),
         };
-        // as in libpq, an address wins over a folder
+        // as in libpq, `hostaddr` overrides a socket folder
         let host = match (host, hostaddr) {
             (Host::Socket(_), Some(address)) => Host::Tcp(address.to_string()),
             (host, _) => host,
@@ -109,7 +109,7 @@ pub(super) fn read_endpoints(s: &Settings) -> Result<Vec<Endpoint>, ConninfoErro
     (0..count).map(endpoint).collect()
 }
 
-/// First usual folder with a socket for this port, otherwise localhost.
+/// The first of `SOCKET_FOLDERS` that has a socket for this port, otherwise localhost.
 fn default_host(port: u16) -> Host {
     let found =
         SOCKET_FOLDERS.into_iter().find(|dir| Path::new(dir).join(format!(".s.PGSQL.{port}")).exists());

@@ -84,8 +84,8 @@ pub struct Conninfo {
 
 #[warn(missing_docs)]
 impl Conninfo {
-    /// Combines all settings. Options win over the connection string, then come the service file, the environment, and
-    /// the defaults. The error is one line without any value that may contain a password.
+    /// Merges all settings. In order of precedence: options, connection string, service file, environment, defaults.
+    /// Errors are one line and never include a value that may contain a password.
     pub fn resolve(options: &Options, env: &dyn Fn(&str) -> Option<String>) -> Result<Self, ConninfoError> {
         let mut s = Settings::default();
         for text in [&options.dbname, &options.conninfo].into_iter().flatten() {
@@ -111,8 +111,8 @@ impl Conninfo {
         Ok(conninfo)
     }
 
-    /// Settings of the LISTEN session: `text`, and anything it leaves out from the main connection. Another host doesn't
-    /// inherit the port, and another role doesn't inherit the password.
+    /// Resolves the LISTEN session's settings from `text`, and inherits the rest from the main connection. If `text`
+    /// names a host, the port isn't inherited. If it names a role or a password file, the password isn't.
     fn resolve_listen(
         main: &Settings,
         text: &str,
@@ -170,7 +170,6 @@ impl Conninfo {
         Ok(conninfo)
     }
 
-    /// Looks up the password of each host in the password file.
     fn read_password_file(&mut self, s: &Settings, env: &dyn Fn(&str) -> Option<String>) {
         let named = s.get("passfile").map(PathBuf::from);
         let usual = || Some(PathBuf::from(env("HOME").filter(|h| !h.is_empty())?).join(".pgpass"));
@@ -268,7 +267,7 @@ impl Conninfo {
         self.add_default_settings();
     }
 
-    /// `user@host:port/database`, cleaned, without the password.
+    /// `user@host:port/database`, sanitized for display, without the password.
     pub fn address(&self) -> String {
         let hosts: Vec<String> = self.hosts.iter().map(Endpoint::host_and_port).collect();
         self.address_at(&hosts.join(","))
@@ -279,7 +278,7 @@ impl Conninfo {
         format!("{}@{}/{}", shown_name(&self.user), clean(endpoint), shown_name(&self.dbname))
     }
 
-    /// Shortens names in a message of the server as [`shown_name`] does. The server may have cut them at 63 bytes.
+    /// Applies [`shown_name`] to role and database names in a server message, even if they were truncated to 63 bytes.
     pub(super) fn hide_logins(&self, message: String) -> String {
         let names = [&self.user, &self.dbname].into_iter().filter(|name| name.contains('/'));
         names.fold(message, |message, name| {

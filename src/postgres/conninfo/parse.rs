@@ -11,7 +11,7 @@ pub(super) fn parse(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
     } else if text.contains('=') {
         parse_pairs(text, s)
     } else if text.contains([':', '@']) {
-        // libpq would take it for a database name, and show it with the password in it
+        // libpq would treat this as a database name and print it, including any password
         err("connection string: a URI must begin with postgresql:// or postgres://, in lower case; \
              for a database name that contains : or @, write dbname='…'")
     } else {
@@ -76,7 +76,7 @@ fn parse_hosts(hosts: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         };
         let port = decode(port, "port")?;
         if !port.is_empty() && port.trim().parse::<u16>().is_err() {
-            // not quoted, because it may be part of a password
+            // the error omits the text, which may be part of a password
             return err(format!(
                 "connection URI: the text after the host's colon isn't a port; if it's part of a password, {ENCODE}"
             ));
@@ -153,7 +153,7 @@ fn parse_pairs(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         while chars.next_if(|c| c.is_whitespace()).is_some() {}
         let is_word = key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         if chars.next() != Some('=') || !is_word {
-            // not quoted, because it may be part of a password
+            // the error omits the key, which may be part of a password
             return err(
                 "connection string: expected keyword=value or postgresql://…; put single quotes around values with spaces",
             );

@@ -24,7 +24,7 @@ impl PassFile {
         Ok(Self(String::from_utf8_lossy(&bytes).into_owned()))
     }
 
-    /// Finds the password in the first line that matches. For a socket in a usual folder, `host` is `localhost`.
+    /// Finds the password in the first matching line. For a socket in a default folder, pass `localhost` as `host`.
     pub(super) fn find(&self, host: &str, port: u16, dbname: &str, user: &str) -> Option<Secret> {
         let port = port.to_string();
         let lines = self.0.lines().filter(|line| !line.starts_with('#'));
@@ -37,7 +37,7 @@ impl PassFile {
     }
 }
 
-/// Rest of the line after a field, if the field is `*` or the wanted text with escapes.
+/// Returns the rest of the line if its first field is `*`, or equals `wanted` after unescaping.
 fn after_field<'a>(line: &'a str, wanted: &str) -> Option<&'a str> {
     if let Some(rest) = line.strip_prefix("*:") {
         return Some(rest);
@@ -98,7 +98,7 @@ mod tests {
             let wanted = [host.as_str(), "5432", "db", &user];
             let line: Vec<String> =
                 any.iter().zip(wanted).map(|(any, w)| if *any { "*".to_owned() } else { escaped(w) }).collect();
-            // the lines before it match in all fields but one
+            // each of the first four lines differs in exactly one field
             let text = format!("no:*:*:*:a\n*:1:*:*:b\n*:*:no:*:c\n*:*:*:no-{0}:d\n{1}:{2}\n*:*:*:*:late\n",
                 escaped(&user), line.join(":"), escaped(&password));
             prop_assert_eq!(found(&text, &host, &user), Some(password));

@@ -10,7 +10,7 @@ use crate::text::{clean, did_you_mean};
 const SYSTEM_FOLDERS: [&str; 3] =
     ["/etc/postgresql-common", "/etc/sysconfig/pgsql", "/usr/local/pgsql/etc"];
 
-/// Adds the settings of the service, if one was named. Settings that are already there stay.
+/// Adds the service's settings, if a service was named. Existing settings aren't overwritten.
 pub(super) fn add_service(
     s: &mut Settings,
     env: &dyn Fn(&str) -> Option<String>,

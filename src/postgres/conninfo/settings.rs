@@ -69,7 +69,7 @@ impl fmt::Display for Source {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
     pub keyword: &'static str,
-    /// Cleaned value, or a placeholder for a password.
+    /// Value sanitized for display, or a placeholder for a password.
     pub value: String,
     pub source: Source,
     /// Reason why the setting has no effect.
@@ -89,7 +89,7 @@ fn is_secret(name: &str) -> bool {
 /// Placeholder for a password.
 pub(super) const NOT_SHOWN: &str = "(not shown)";
 
-/// A role or database that's safe to show: `me/secret`, a login in the style of other databases, becomes `me/…`.
+/// Makes a role or database name safe to show. `me/secret`, the login syntax of some other databases, becomes `me/…`.
 pub(super) fn shown_name(name: &str) -> String {
     clean(&name.split_once('/').map_or(name.to_owned(), |(user, _)| format!("{user}/…")))
 }
@@ -110,7 +110,7 @@ impl Settings {
         let Some(keyword) = keyword(name) else {
             let near = did_you_mean(name, KEYWORDS.iter().map(|k| k.name));
             if near.is_empty() {
-                // not quoted, because it may be part of a password
+                // the error omits the keyword, which may be part of a password
                 return err(format!(
                     "{source}: unknown keyword; put single quotes around values with spaces"
                 ));
@@ -121,7 +121,7 @@ impl Settings {
             && !value.is_empty()
             && !values.contains(&value.as_str())
         {
-            // the value isn't quoted, because it may be a secret
+            // the error omits the value, which may be a secret
             let what = match values {
                 [] => "is not supported".to_owned(),
                 _ => format!("is not one of {}", values.join(", ")),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::choices::{ChannelBinding, SslMode, TlsVersion, choose};
 use super::settings::{ConninfoError, Setting, Settings, Source, err};
 
-/// Root certificates that a server's certificate must come from.
+/// Root certificates that the server's certificate must chain to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Roots {
     Unknown,

@@ -50,7 +50,8 @@ pub(super) fn check(chain: &[CertificateDer<'_>], now: UnixTime, revocation: boo
             return Err(Error::EndEntityUsedAsCa);
         }
     }
-    // OpenSSL also applies nameConstraints to the subject: e-mail addresses, and a common name without DNS names
+    // OpenSSL also applies nameConstraints to the subject's e-mail addresses and, if the certificate has no DNS names,
+    // to its common name.
     let constrained = parsed.iter().any(|tbs| !matches!(extension::<NameConstraints>(tbs), Ok(None)));
     let has_mail = parsed.iter().any(|tbs| find_in_subject(tbs, EMAIL_ADDRESS).is_some());
     let names = parsed.first().map(extension::<SubjectAltName>).transpose()?.flatten();
@@ -63,7 +64,7 @@ fn find_in_subject(tbs: &TbsCertificate, kind: ObjectIdentifier) -> Option<&[u8]
     parts.find(|part| part.oid == kind).map(|part| part.value.value())
 }
 
-/// Whether the issuer's key can be the one that the certificate names as its signing key.
+/// Whether the certificate's authorityKeyIdentifier, if it has one, is consistent with `issuer`.
 fn names_key_of(tbs: &TbsCertificate, issuer: &TbsCertificate) -> Result<bool, Error> {
     let Some(named) = extension::<AuthorityKeyIdentifier>(tbs)? else { return Ok(true) };
     let key = extension::<SubjectKeyIdentifier>(issuer)?;
@@ -81,8 +82,8 @@ fn may_serve(tbs: &TbsCertificate) -> Result<bool, Error> {
     Ok(usable && bits.is_none_or(|bits| bits & NETSCAPE_TYPE.1 != 0))
 }
 
-/// Whether an authority may sign a certificate with `between` other authorities between itself and the server. With
-/// `revocation`, it must also be allowed to sign revocation lists.
+/// Whether this CA may sign certificates, given `between` intermediate CAs below it in the chain. With `revocation`, it
+/// must also be allowed to sign revocation lists.
 fn may_sign(tbs: &TbsCertificate, between: usize, revocation: bool) -> Result<bool, Error> {
     let is_authority = extension::<BasicConstraints>(tbs)?.is_some_and(|constraints| {
         constraints.ca && constraints.path_len_constraint.is_none_or(|most| between <= usize::from(most))
@@ -91,7 +92,7 @@ fn may_sign(tbs: &TbsCertificate, between: usize, revocation: bool) -> Result<bo
     Ok(is_authority && usage.is_none_or(|usage| usage.key_cert_sign() && (usage.crl_sign() || !revocation)))
 }
 
-/// Whether the host is the common name of a certificate without other names. libpq accepts that, webpki doesn't.
+/// Whether the certificate has no subjectAltName and its common name is `host`. libpq accepts that, webpki doesn't.
 pub(super) fn has_common_name(der: &CertificateDer<'_>, host: &ServerName<'_>) -> bool {
     let Ok(certificate) = Certificate::from_der(der) else { return false };
     let tbs = certificate.tbs_certificate;

@@ -92,7 +92,7 @@ pub(super) fn read_revocation_lists(
             all.push((end.is_none_or(|end| end > now), begin, list));
         }
     }
-    // webpki checks only the first list of an authority, which must be the newest one that hasn't expired
+    // webpki checks only the first list of each CA, so put the newest unexpired list first
     all.sort_by_key(|(is_current, begin, _)| Reverse((*is_current, *begin)));
     // libpq ignores a missing file, but then a revoked certificate would be accepted
     match file.or(folder) {

@@ -19,7 +19,7 @@ use super::conninfo::{Conninfo, Endpoint, Host, Roots, SslMode, TlsVersion};
 use super::error::Error;
 use verify::{Trust, Verifier};
 
-/// Makes the TLS handshake of one connection.
+/// Performs the TLS handshake for one connection.
 pub(super) type Connector = <MakeRustlsConnect as MakeTlsConnect<TcpStream>>::TlsConnect;
 
 pub(super) fn connector(conninfo: &Conninfo, endpoint: &Endpoint) -> Result<Connector, Error> {
@@ -71,7 +71,7 @@ pub(super) fn connector(conninfo: &Conninfo, endpoint: &Endpoint) -> Result<Conn
                 "sslmode verify-full can't check host {name}: no certificate can contain such a name"
             ))));
         }
-        // the name isn't checked, and rustls doesn't send an address to the server
+        // a placeholder: this mode doesn't verify the name, and rustls sends no SNI for an IP address
         _ => "0.0.0.0".to_owned(),
     };
     let Ok(connector) =

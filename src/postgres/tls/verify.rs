@@ -18,7 +18,7 @@ use crate::postgres::error::Error;
 #[derive(Debug)]
 pub(super) struct Verifier {
     pub algorithms: WebPkiSupportedAlgorithms,
-    /// None for allow, prefer and require, which encrypt without checking the server.
+    /// `None` if the certificate isn't verified: sslmode allow, prefer, or require without a root certificate.
     pub trust: Option<Trust>,
 }
 

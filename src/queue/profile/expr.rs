@@ -4,9 +4,9 @@ use super::{AttemptsCount, Profile};
 use crate::model::Fencing;
 use crate::text::{qualified, quote_ident, quote_literal};
 
-/// Session setting: a message has failed after this many expired leases. If it isn't set, they don't count.
+/// Session setting: a message fails after this many expired leases. If it's unset, there is no limit.
 pub const MAX_EXPIRIES: &str = "pgwake.max_expiries";
-/// Failures after which a message isn't sent again, if the table has no column for that.
+/// A message isn't sent again after this many failures. Used if the table has no `max_attempts` column.
 const FAILURES: u32 = 5;
 
 impl Profile {
@@ -46,7 +46,7 @@ impl Profile {
         self.keeps_place() || self.schema == "pgwake" && self.columns.started_at.is_some()
     }
 
-    /// The order of claims.
+    /// The expression that claims sort by.
     pub fn claim_order(&self) -> String {
         if self.keeps_place() { self.run_at() } else { self.due() }
     }
@@ -54,7 +54,7 @@ impl Profile {
     /// When the next worker may take the job: the due time of a waiting job, or the end of a running job's lease.
     pub fn due(&self) -> String {
         let Some(until) = &self.columns.locked_until else { return self.run_at() };
-        // A message needs both, and no lease at all is as good as an expired one. GREATEST ignores nulls.
+        // A message must be due and its lease expired. A missing lease counts as expired, as GREATEST ignores nulls.
         let until = if self.keeps_place() {
             format!("greatest({}, {})", self.t(until), self.run_at())
         } else {
@@ -86,8 +86,8 @@ impl Profile {
         format!("{} = {}", self.status(), quote_literal(&self.states.running))
     }
 
-    /// Like [`Profile::is_running`], but written so that no partial index on the state fits. With old statistics, the
-    /// planner would prefer such an index to the primary key and read every running job.
+    /// Like [`Profile::is_running`], but written so that no partial index on the state matches. With stale statistics,
+    /// the planner would prefer such an index to the primary key and read every running job.
     pub fn is_running_by_key(&self) -> String {
         format!("coalesce({}::text, '') = {}", self.status(), quote_literal(&self.states.running))
     }
@@ -100,7 +100,7 @@ impl Profile {
         format!("{} = {}", self.status(), quote_literal(&self.states.failed))
     }
 
-    /// Identifies a lease, as text, so that a worker whose lease has moved can't change the job.
+    /// Identifies a lease, as text, so that a worker that has lost its lease can't change the job.
     pub fn token(&self) -> String {
         let c = &self.columns;
         match (self.fencing, &c.lease_token, &c.locked_by, &c.attempts) {
@@ -139,7 +139,7 @@ impl Profile {
         }
     }
 
-    /// Items of a SET list that clear all columns of the lease. No worker would take a job with half a lease.
+    /// SET items that clear all lease columns. No worker would claim a job whose lease is only partly cleared.
     pub fn clear_lease(&self) -> Vec<String> {
         let c = &self.columns;
         [&c.locked_by, &c.locked_until, &c.lease_token]

@@ -1,9 +1,10 @@
 //! Profiles of other libraries' tables. pgwake shows their jobs, and changes them only the way the library itself does.
 //!
-//! Instead of naming columns, such a profile gives SQL over `t`, one row of the job table. So quoted names, computed
-//! states, one table per state, and leases by heartbeat or advisory lock need no code of their own. Placeholders in every
-//! text: `{schema}` is the quoted schema, `{schema_name}` its name inside a literal, `{table}` the qualified table, `{*}`
-//! what the star in the table's name stands for, and `{now}` the server's time in the form that the table uses.
+//! Instead of naming columns, such a profile gives SQL expressions over `t`, a row of the job table. Quoted names,
+//! computed states, one table per state, and leases by heartbeat or advisory lock therefore need no special code. Any
+//! string may use placeholders: `{schema}` is the quoted schema, `{schema_name}` the schema escaped for a literal,
+//! `{table}` the qualified table, `{*}` the text matched by `*` in the table name, and `{now}` the server's time in the
+//! form that the table uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +16,7 @@ use crate::text::{clean, quote_literal};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Library {
-    // The first five keys of the file belong to the [`Profile`], which takes them when it's read.
+    // The first five fields are moved into the [`Profile`] after parsing.
     #[serde(default, skip_serializing)]
     pub(in crate::queue) name: String,
     #[serde(default, skip_serializing)]
@@ -27,18 +28,18 @@ pub struct Library {
     #[serde(skip_serializing)]
     pub(in crate::queue) fencing: Option<Fencing>,
     pub library: String,
-    /// The version whose own client and worker the profile was tested with; `None`: made from the documentation only.
+    /// The library version whose client and worker the profile was tested with. `None`: based on documentation only.
     pub version: Option<String>,
-    /// Columns that identify its table among others with the same name, exact.
+    /// Exact names of columns that distinguish the library's table from other tables with the same name.
     #[serde(default)]
     pub has: Vec<String>,
-    /// The time zone of columns that store none.
+    /// The time zone of `timestamp without time zone` columns.
     pub zone: Option<String>,
-    /// A query for the channels, one text in each row, the main one first. For computed names and for one channel per
-    /// queue.
+    /// A query that returns one channel name per row, the main channel first. For libraries that compute channel names
+    /// or use one channel per queue.
     pub channels_sql: Option<String>,
     pub job: JobSql,
-    /// The rows of each state that the library has. No row may be in two of them.
+    /// The row sources for each of the library's states. No row may belong to two states.
     #[serde(deserialize_with = "read_states")]
     pub states: BTreeMap<JobState, Vec<RowSource>>,
     pub lease: LeaseSql,
@@ -59,13 +60,13 @@ pub struct Library {
     pub wake: Option<String>,
     /// The channel of that notification, also an SQL expression over `g`; by default the queue's channel.
     pub wake_on: Option<String>,
-    /// States that the table doesn't show, each with the reason. Their counts are unknown, not zero.
+    /// States that the table doesn't record, each with the reason. Their counts are unknown, not zero.
     #[serde(default)]
     pub unknown: BTreeMap<JobState, String>,
-    /// The index to add for a figure without one: `ready = "create index …"`. See [`Library::index_for`].
+    /// The index to suggest when a figure lacks one: `ready = "create index …"`. See [`Library::index_for`].
     #[serde(default)]
     pub index: BTreeMap<String, String>,
-    /// Limits for the documentation, one sentence each.
+    /// Known limitations, for the documentation.
     #[serde(default)]
     pub limits: Vec<String>,
 }
@@ -86,7 +87,7 @@ pub struct JobSql {
     /// Number of leases that ended without a result, if attempts don't include them.
     pub expiries: Option<String>,
     pub created_at: Option<String>,
-    /// When its last attempt started.
+    /// When the job's last attempt started.
     pub started_at: Option<String>,
     pub finished_at: Option<String>,
     pub error: Option<String>,
@@ -102,9 +103,9 @@ pub struct RowSource {
     pub from: Option<String>,
     #[serde(rename = "where", default = "all_rows")]
     pub condition: String,
-    /// The due time, if the index has another order than `run_at`.
+    /// The due time, if the index is ordered by something other than `run_at`.
     pub due: Option<String>,
-    /// An order from old to new jobs that an index has. Lists of failed and done jobs begin with the newest.
+    /// An indexed ORDER BY expression, oldest job first. Lists of failed and done jobs use it in reverse.
     pub order: Option<String>,
 }
 
@@ -143,7 +144,7 @@ pub struct LeaseSql {
     pub until: String,
     /// Differs between two leases of the same job.
     pub token: String,
-    /// An order by `until` that an index has.
+    /// An indexed ORDER BY expression that sorts leases by `until`.
     pub order: Option<String>,
 }
 
@@ -152,9 +153,9 @@ pub struct LeaseSql {
 #[serde(deny_unknown_fields)]
 pub struct PausesSql {
     pub table: String,
-    /// Selects name, time and person. The last one may be empty.
+    /// Selects each paused queue's name, when it was paused, and by whom (may be empty).
     pub list: String,
-    /// Returns a row if it changed something. So does `resume`.
+    /// Both `pause` and `resume` return a row if they changed anything.
     pub pause: String,
     pub resume: String,
 }
@@ -163,9 +164,9 @@ pub struct PausesSql {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ActionSql {
-    /// The SET list of an update of `t`; `g` is the row before it.
+    /// The SET list for an update of `t`. `g` is the row before the update.
     pub set: Option<String>,
-    /// Alternatively, statements of a WITH list over `target g`. One is named `freed` and returns a row for each job.
+    /// Instead of `set`: CTEs that read from `target g`. One must be named `freed` and return a row for each job.
     #[serde(rename = "with")]
     pub with_list: Option<String>,
     pub effect: Option<String>,
@@ -211,7 +212,7 @@ impl Library {
         }
     }
 
-    /// Converts a time of the table to `timestamptz`.
+    /// Converts a timestamp from the table to `timestamptz`.
     pub fn to_timestamptz(&self, time: &str) -> String {
         match &self.zone {
             Some(zone) => format!("(({time}) at time zone {})", quote_literal(zone)),
@@ -219,7 +220,7 @@ impl Library {
         }
     }
 
-    /// The index to add for a figure. Unless it has its own, it's the one for its state.
+    /// The index to suggest for a figure. Falls back to the index for the figure's job state.
     pub fn index_for(&self, figure: &str) -> Option<&String> {
         let state = match figure {
             "expired" | "leases" => "running",

@@ -26,9 +26,9 @@ pub(in crate::queue) use template::JOB_ID;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AttemptsCount {
-    /// A crash counts, so a job that kills its worker fails in the end.
+    /// Every claim counts, even if the worker crashes, so a job that kills its worker eventually fails.
     Claims,
-    /// A crash doesn't count.
+    /// Only recorded failures count. A crash doesn't.
     Failures,
 }
 
@@ -80,7 +80,7 @@ pub struct Columns {
     pub expiries: Option<String>,
     pub locked_by: Option<String>,
     pub locked_until: Option<String>,
-    /// New at every claim.
+    /// Each claim writes a new token.
     pub lease_token: Option<String>,
     pub last_error: Option<String>,
     /// Set by each claim.
@@ -137,7 +137,7 @@ impl Profile {
         self.has_lease() || self.library.is_some()
     }
 
-    /// The table's own word for the state of a waiting, running or failed job, or pgwake's for another library's table.
+    /// The table's status value for a waiting, running or failed job. For a library's table, pgwake's own state name.
     pub fn word(&self, state: JobState) -> &str {
         match state {
             _ if self.library.is_some() => state.word(),

@@ -34,7 +34,7 @@ impl Profile {
         Ok(profile)
     }
 
-    /// Finds a built-in profile by name, or reads the file of that path.
+    /// Finds a built-in profile by name. If there is none, treats the name as a file path.
     pub fn find(name_or_file: &str) -> Result<Self, ProfileError> {
         if let Some(found) = builtin(name_or_file) {
             return found;

@@ -1,9 +1,9 @@
-//! Fills the names of a found table into a library's profile, which leaves schema and table open.
+//! Replaces the placeholders in a library's profile with the schema and name of a detected table.
 
 use super::{Library, Profile};
 use crate::text::{change_strings, qualified, quote_ident};
 
-/// Stands for the id of a job until a statement is built. No name in a database can contain it.
+/// Placeholder for a job's id until a statement is built. No PostgreSQL identifier can contain a NUL.
 pub(in crate::queue) const JOB_ID: &str = "\0";
 
 impl Profile {
@@ -19,7 +19,7 @@ impl Profile {
         escaped.replacen('*', "%", 1)
     }
 
-    /// The profile for a table that was found; `None` if its name doesn't fit.
+    /// Fills in this profile for a detected table. `None` if the table's name doesn't match.
     pub fn for_table(&self, schema: &str, table: &str) -> Option<Self> {
         let star = self.find_star(table).or((self.table == table).then_some(""))?;
         // These would end a quoted name or a literal.
@@ -38,14 +38,13 @@ impl Profile {
         Some(out)
     }
 
-    /// The part of a found table's name that differs between tables of this profile: what the star stands for, or the
-    /// schema.
+    /// The name that distinguishes `found` from this profile's other tables: the text matched by `*`, or the schema.
     pub fn distinct_name(&self, found: &Self) -> String {
         let star = self.find_star(&found.table).map(|star| star.trim_end_matches('_'));
         star.unwrap_or(&found.schema).to_owned()
     }
 
-    /// The part of a table's name for which the star in this profile stands.
+    /// The part of `table` matched by the `*` in this profile's table name.
     fn find_star<'a>(&self, table: &'a str) -> Option<&'a str> {
         let (before, after) = self.table.split_once('*')?;
         table.strip_prefix(before)?.strip_suffix(after)

@@ -1,7 +1,7 @@
 //! Statements for changes that a person asks for: release, retry, give up and run now.
 //!
-//! A job is found by its place in the table and its version. Each update of a row gives it another version, so a job that
-//! has changed since it was shown is never touched.
+//! Jobs are identified by ctid and row version. Every update creates a new version, so a job that has changed since it
+//! was shown is never touched.
 
 use super::{ID, LibraryBuilder, NAME, Types};
 use crate::model::{JobAction, JobState};
@@ -9,10 +9,10 @@ use crate::queue::missing_indexes::MissingFigures;
 use crate::queue::profile::{ActionSql, RowSource};
 use crate::text::quote_literal;
 
-/// Longest part of an error that tells causes apart, in characters.
+/// Number of leading characters of an error that are used to group failures by cause.
 const LINE: u32 = 200;
 
-/// Identifies one version of a row: partition, place there, and the transaction that wrote it.
+/// Identifies one version of a row: partition, ctid, and the transaction that wrote it.
 const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text";
 
 /// The columns of a job for [`crate::model::ShownJob`].
@@ -20,10 +20,10 @@ fn shown_job(id: &str, version: &str) -> String {
     format!("{id} as id, t.ctid::text as place, {version} as version")
 }
 
-/// Chooses jobs by their errors. `jobs` selects [`shown_job`] and error. Errors are slow to compare, so at most $1 are.
-/// The last of these is always returned, because it says that there may be more.
+/// Filters jobs by error. `jobs` selects [`shown_job`] and the error. Comparing errors is slow, so at most $1 rows are
+/// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
 ///
-/// $4 part of the error, $6 [`cause`] of the error, each or null.
+/// $4 substring of the error, $6 [`cause`] of the error. Either may be null.
 fn choose(jobs: &str) -> String {
     format!(
         "select id, place, version, fits, n >= $1\nfrom (\n  select b.*, row_number() over () as n, coalesce(\n    \
@@ -34,8 +34,8 @@ fn choose(jobs: &str) -> String {
     )
 }
 
-/// The first line of an error, with `*` for ids, numbers and quoted values. Codes of HTTP and SMTP stay. Spaces and control
-/// characters become single spaces, so that it's the same after it was cleaned for the screen.
+/// The first line of an error, with `*` for ids, numbers and quoted values. HTTP and SMTP status codes are kept.
+/// Whitespace and control characters collapse to single spaces, so that cleaning the text for display won't change it.
 fn cause(error: &str) -> String {
     let quoted = quote_literal(r#"(?<!\w)('[^']*'|"[^"]*"|`[^`]*`)(?!\w)"#);
     let numbers =
@@ -46,8 +46,8 @@ fn cause(error: &str) -> String {
     format!("regexp_replace(regexp_replace({line}, {quoted}, '*', 'g'), {numbers}, '*', 'g')")
 }
 
-/// Conditions for a list of jobs: $2 key of the type, $5 [`cause`], $6 part of the type or the error, each or null.
-/// `payload`: $7 pattern for the payload.
+/// Filter for a job list: $2 hash of the type, $5 [`cause`], $6 substring of the type or error. Each may be null. With
+/// `payload`, $7 is a regular expression that the payload must match.
 pub(super) fn matches_query(payload: bool) -> String {
     let payload = if payload { "\n   and b.payload::text ~ $7::text" } else { "" };
     format!(
@@ -78,13 +78,13 @@ pub(super) fn group_by_cause(types: &Types, failed: &str) -> String {
 }
 
 impl LibraryBuilder<'_> {
-    /// Some libraries keep leases in another table. A new one doesn't change the row of the job, so the token is part of the
-    /// version.
+    /// The version includes the lease token, because some libraries keep leases in a separate table, where a new lease
+    /// doesn't change the job's row.
     fn version(&self) -> String {
         format!("{VERSION} || ' ' || {}", self.token())
     }
 
-    /// The part of a WITH list that changes the jobs; `freed` has a row for each.
+    /// The CTEs that change the jobs. `freed` returns one row per changed job.
     fn apply(&self, action: &ActionSql) -> String {
         match (&action.set, &action.with_list) {
             (Some(set), _) => format!(
@@ -97,7 +97,7 @@ impl LibraryBuilder<'_> {
         }
     }
 
-    /// Records the changes as part of a WITH list, if the schema has a table for them.
+    /// A CTE that records the changes in the audit table, if there is one.
     fn note(&self, action: JobAction) -> String {
         let (has_table, columns, values) = match action {
             JobAction::Release => (
@@ -144,14 +144,14 @@ impl LibraryBuilder<'_> {
         }
     }
 
-    /// $1 places and $2 versions of the jobs, $3 whether to release leases that haven't expired, $4 whether to send a wake-up,
-    /// $5 how, $6 operator, $7 reason, $8 queue. Returns the number of changed jobs, of those that were as shown and not
-    /// locked, and of wake-ups.
+    /// $1 ctids and $2 versions of the jobs, $3 whether to release unexpired leases, $4 whether to send a wake-up. For
+    /// the audit: $5 how, $6 operator, $7 reason, $8 queue. Returns three counts: jobs changed, jobs that were still as
+    /// shown and not locked, and wake-ups sent.
     ///
-    /// The places only speed up the search: jobs in different partitions can have the same one. The versions identify them.
+    /// The versions identify the jobs. The ctids only speed up the lookup: they aren't unique across partitions.
     ///
-    /// In COALESCE, the condition for the state fits no partial index. With old statistics, the planner would prefer such an
-    /// index to the places and read every job of the state.
+    /// The state condition is wrapped in COALESCE so that no partial index matches it. With stale statistics, the
+    /// planner would prefer such an index to a TID scan and read every job in that state.
     pub(super) fn change(&self, action: JobAction) -> String {
         let sql = self.l.action(action);
         let sources: Vec<&RowSource> = action.states().iter().flat_map(|s| self.l.sources(*s)).collect();
@@ -203,7 +203,8 @@ impl LibraryBuilder<'_> {
         format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
     }
 
-    /// $1 limit, $2 type or its key, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether leases that haven't expired match.
+    /// Finds the jobs for a bulk action. $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in
+    /// [`choose`], $7 whether unexpired leases match.
     pub(super) fn matching(&self, action: JobAction, missing: &MissingFigures) -> String {
         if !self.l.action(action).is_offered() {
             return String::new();

@@ -12,7 +12,7 @@ const MAX_INLINE_PAYLOAD: u32 = 65_536;
 pub(super) enum Only {
     /// All: waiting jobs, and those whose lease expired.
     Due,
-    /// Where the table has an index for them, only waiting jobs.
+    /// Only waiting jobs, if they have an index of their own.
     Waiting,
     /// Waiting jobs that became due at exactly the times in [`Params::mark`].
     DueAt,
@@ -20,13 +20,13 @@ pub(super) enum Only {
     One,
 }
 
-/// Most types for which unpaused jobs are counted.
+/// Maximum number of job types included in the count of unpaused jobs.
 const MAX_TYPES: u32 = 1000;
 
-/// Expired leases from which a claim chooses. If there are more, it takes those first that expired first.
+/// Maximum number of expired leases that a claim considers, earliest expiry first.
 const MAX_EXPIRED: u32 = 1_000;
 
-/// Seconds that the server has worked on this statement. It's read once, after everything else.
+/// The statement's execution time in seconds. Evaluated once, after everything else.
 const TOOK: &str = "select date_part('epoch', clock_timestamp() - statement_timestamp())::text";
 
 const LEASE_END: &str = "now() + make_interval(secs => $3)";
@@ -41,7 +41,7 @@ pub(super) struct Params {
     pub types: &'static str,
     /// 1 skips jobs whose payload is too large to come with the claim.
     pub small: &'static str,
-    /// SQL after the due time, such as `<= now()`.
+    /// The comparison applied to the due time, such as `<= now()`.
     pub until: &'static str,
 }
 
@@ -57,8 +57,8 @@ const EARLIEST: Params =
 impl Builder<'_> {
     /// $2 holder, $3 lease in seconds, $5 the token, and [`CLAIM`].
     ///
-    /// MATERIALIZED keeps the limit valid under every plan. Inlined into a join, the choice may run again for every outer
-    /// row: it once locked 61 rows with LIMIT 5.
+    /// MATERIALIZED enforces the limit under every plan. If the subquery is inlined into a join, it may run again for
+    /// every outer row: it once locked 61 rows with LIMIT 5.
     pub(super) fn claim(&self, only: Only, is_typed: bool) -> String {
         let p = self.p;
         let c = &p.columns;
@@ -68,8 +68,8 @@ impl Builder<'_> {
         {
             return self.claim_waiting(only, is_typed);
         }
-        // A job that crashes its worker also costs the other jobs of the claim their leases. Jobs whose lease expired before
-        // are therefore claimed one at a time, so that only the culprit reaches its last expiry.
+        // When a job crashes its worker, the leases of the whole batch expire. So jobs with an earlier expiry are
+        // claimed one at a time, and only the culprit reaches the expiry limit.
         let (again, alone) = c.expiries.as_ref().map_or_else(Default::default, |expiries| {
             (
                 format!(", ({}) and {} > 0 as again", p.is_running(), p.t(expiries)),
@@ -111,7 +111,7 @@ impl Builder<'_> {
         self.read_claimed(&ctes, "from gave_up")
     }
 
-    /// A cheaper claim for waiting jobs: no lease can have expired too often, and nothing must be joined.
+    /// A cheaper claim for waiting jobs only. It needs no join and no check for leases that expired too often.
     fn claim_waiting(&self, only: Only, is_typed: bool) -> String {
         let p = self.p;
         let columns = format!("t.ctid as at, {} as id, {} as due", p.id(), p.run_at());
@@ -120,7 +120,7 @@ impl Builder<'_> {
             rel = p.relation(),
             set = self.set_claimed().join(", "),
             picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for no key update skip locked"),
-            // Somebody may add a child table at any time. Its rows can have the same places.
+            // Recheck the status: a child table may be added at any time, and its rows can have the same ctids.
             status = p.status(),
             ready = quote_literal(&p.states.ready),
             returning = self.returning_claimed("false", &self.is_timed(), &p.run_at()),
@@ -146,7 +146,7 @@ impl Builder<'_> {
         )
     }
 
-    /// Sends the jobs of `taken`, or one row without a job. `gave_up` leads to a row for each job that isn't run again.
+    /// Returns the jobs in `taken`, or one row without a job. `gave_up` is a FROM clause for the jobs marked failed.
     fn read_claimed(&self, ctes: &str, gave_up: &str) -> String {
         format!(
             "with {ctes}\n\
@@ -163,7 +163,7 @@ impl Builder<'_> {
     /// Whether a job became due later than it was created, so that no wake-up announced it.
     fn is_timed(&self) -> String {
         let Some(created) = &self.p.columns.created_at else { return "false".to_owned() };
-        // Adding a second to the last time that PostgreSQL can represent is an error.
+        // Adding a second to PostgreSQL's maximum timestamp would raise an error.
         format!(
             "case when {0} < '10000-01-01' then {1} > {0} + interval '1 second' else false end",
             self.p.t(created),
@@ -171,9 +171,9 @@ impl Builder<'_> {
         )
     }
 
-    /// The caller chooses the token, so that it can give the jobs back even if the answer is lost. One token is enough for the
-    /// whole claim, because it's always compared together with the id. A value in `(select …)` is calculated once, not for
-    /// each row.
+    /// The caller chooses the token, so that it can give the jobs back even if the response is lost. One token is
+    /// enough for the whole claim, because it's always compared together with the id. Wrapping a value in `(select …)`
+    /// evaluates it once instead of per row.
     fn set_claimed(&self) -> Vec<String> {
         let (p, c) = (self.p, &self.p.columns);
         let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.running))];
@@ -211,7 +211,8 @@ impl Builder<'_> {
         set
     }
 
-    /// Whether the payload is small enough as stored. Otherwise it isn't read. A compressed one can still be too large as text.
+    /// Whether the payload's stored size is small enough for the claim to read it. A compressed payload can still turn
+    /// out too large as text.
     fn is_stored_small(&self) -> String {
         let payload = self.p.columns.payload.as_ref();
         payload.map_or_else(
@@ -228,7 +229,7 @@ impl Builder<'_> {
 
     /// $1 the cap plus one. Counts ready jobs of types that aren't paused, and finds the age of the oldest.
     ///
-    /// It goes from one type to the next in the index by type, so a long paused backlog doesn't matter.
+    /// A loose index scan jumps from one type to the next, so a long paused backlog doesn't slow this down.
     pub(super) fn claimable(&self) -> String {
         let p = self.p;
         let (rel, ready, run_at) = (p.relation(), p.is_ready(), p.run_at());
@@ -261,8 +262,8 @@ impl Builder<'_> {
         )
     }
 
-    /// The first jobs in the order of claims. If they may be due later, in the order in which they become due. With `is_typed`,
-    /// the types in the parameter are wanted; otherwise they are skipped.
+    /// Selects the first jobs in claim order, or by due time if `at.until` includes future jobs. With `is_typed`, the
+    /// types parameter lists the types to include. Otherwise it lists the types to skip.
     pub(super) fn due_rows(
         &self,
         only: Only,
@@ -296,8 +297,8 @@ impl Builder<'_> {
         let all_wanted = format!("{wanted}{of_types}");
         let ready = match only {
             Only::One => return rows(&live, &due, &format!(" and {id} = {ids}::text::{}", self.types.id)),
-            // Each type is looked up separately, so that an index on type and due time finds a rare one behind any number
-            // of others.
+            // Look up each type separately, so that an index on type and due time finds a rare type no matter how many
+            // other jobs are ahead.
             Only::Due | Only::Waiting if is_typed => format!(
                 "select r.* from unnest({types}::text[]) k(job_type) cross join lateral (\n  {}\n  ) r\n  \
                  order by r.due, r.id limit {limit}",
@@ -309,9 +310,9 @@ impl Builder<'_> {
         if matches!(only, Only::Waiting | Only::DueAt) {
             return ready;
         }
-        // These indexes have ready jobs only, because an entry for each running job would slow down every claim. Expired
-        // leases are few, and come from the index of the leases. Those that ended later than the last chosen job was due can't be among
-        // the first. They aren't read, because an old snapshot may keep millions of dead entries there.
+        // The due-time indexes cover only ready jobs, because indexing running jobs would slow down every claim. The
+        // few expired leases come from the lease index. A lease that expired after the last selected job was due can't
+        // make the cut, so that range isn't scanned: an old snapshot may keep millions of dead entries there.
         let leased = p.columns.locked_until.as_ref().map_or_else(String::new, |end| {
             let leased = if p.keeps_place() && *until == DUE_NOW {
                 self.expired_in_place(columns, &p.t(end), at, lock, &all_wanted)
@@ -329,8 +330,8 @@ impl Builder<'_> {
         )
     }
 
-    /// Continues a condition, to leave out the jobs that a claim skips. Usually there are none. That's found out once, not for
-    /// each row.
+    /// An ` and …` clause that excludes the jobs a claim must skip. Usually there are none, and the server checks for
+    /// that case once instead of per row.
     fn not_skipped(&self, at: &Params, other_types: &str) -> String {
         let Params { ids, types, small, .. } = at;
         if ids.is_empty() {
@@ -346,7 +347,7 @@ impl Builder<'_> {
         )
     }
 
-    /// Jobs with an expired lease or none, in the order of their due times. No index has it, so only some are sorted.
+    /// Running jobs with an expired or missing lease, by due time. No index has that order, so only a subset is sorted.
     fn expired_in_place(
         &self,
         columns: &str,
@@ -375,8 +376,8 @@ impl Builder<'_> {
 
     /// The first ready jobs of type `k.job_type`.
     ///
-    /// Comparing whole rows leaves the planner no other index than the one on type and due time. With "job_type = ..." it takes
-    /// the one on due time alone, because it expects every type to be frequent.
+    /// The row comparison forces the planner to use the index on type and due time. With `job_type = …`, it would pick
+    /// the index on due time alone, because it expects every type to be frequent.
     fn ready_of_type(&self, columns: &str, at: &Params, lock: &str, skipped: &str) -> String {
         let (p, Params { limit, mark, .. }) = (self.p, at);
         let (compare, last) = at.until.split_once(' ').unwrap_or_default();

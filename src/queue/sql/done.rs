@@ -8,13 +8,13 @@ use crate::queue::missing_indexes::MissingFigures;
 impl LibraryBuilder<'_> {
     /// $1 limit of rows to read, $2 limit of types.
     ///
-    /// No index has only the finished jobs, so they are looked for among the newest ones. In a long backlog, the newest all
-    /// wait. So it also looks before the newest job that workers have reached.
+    /// Finished jobs have no index of their own, so this searches the newest rows. With a long backlog, those rows are
+    /// all still waiting, so it also searches backwards from the newest job that workers have reached.
     pub(super) fn done_by_type(&self, missing: &MissingFigures) -> String {
         let job = &self.l.job;
         let done: Vec<String> =
             self.l.sources(JobState::Done).iter().map(|source| self.is(source)).collect();
-        // Without a column for the id, no index has the newest jobs.
+        // Unless the id is a plain column, no index can find the newest jobs.
         if done.is_empty() || job.started_at.is_none() || !self.has_id_column() {
             return String::new();
         }
@@ -49,7 +49,7 @@ impl LibraryBuilder<'_> {
         group_by_type(self.types, &rows, &format!(",\n       {}, {}", spread("wait"), spread("run")))
     }
 
-    /// The newest job that workers have reached: a running one, or the first that waits.
+    /// The newest job that workers have reached: a running job, or the first ready job.
     fn newest_reached(&self, missing: &MissingFigures) -> String {
         let id = &self.l.job.id;
         let mut reached = vec![format!("(select {id} as id from {} t where false)", self.p.relation())];

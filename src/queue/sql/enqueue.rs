@@ -3,7 +3,7 @@
 use super::{Builder, USUAL_PATH};
 use crate::text::{quote_ident, quote_literal};
 
-/// A random idempotency key, as short as the default of our own tables.
+/// A random idempotency key, with the same length as the column default in pgwake's own tables.
 const RANDOM_KEY: &str = "left(translate(encode(uuid_send(gen_random_uuid()), 'base64'), '+/', '-_'), 15)";
 
 impl Builder<'_> {

@@ -1,28 +1,28 @@
-//! Statements that end, renew or give back claims. They find jobs by primary key and change only those whose lease is
-//! still the caller's.
+//! Statements that finish, renew or give back claimed jobs. They find each job by primary key and change it only if the
+//! caller still holds the lease.
 
 use super::{Builder, MAX_ATTEMPTS};
 use crate::queue::profile::AttemptsCount;
 use crate::text::{quote_ident, quote_literal};
 
-/// Continues `unnest(` with ids and tokens.
+/// The SQL that follows `unnest(`: ids and tokens. `place` is the 1-based array position.
 const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
 
 /// Like [`PAIRS`], with errors and delays.
 const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
 
-/// Seconds by which the server's clock may have been changed since a claim.
+/// Tolerance, in seconds, for adjustments to the server's clock since a claim.
 const CLOCK_STEP: u32 = 10;
-/// Size of the parts in which a payload is sent, in bytes.
+/// Payloads are sent in chunks of this many bytes.
 const PART: u32 = 262_144;
 
 impl Builder<'_> {
-    /// Changes or deletes the jobs whose id, token and state show that the caller still has the lease. Returns the places of
-    /// the changed jobs in the arrays, and whether they have now failed for good.
+    /// Updates or deletes the jobs whose id, token and state show that the caller still holds the lease. Returns each
+    /// changed job's position in the input arrays, and whether the job has now failed permanently.
     ///
-    /// Rows that another session has locked are skipped. Waiting for one row, which somebody may be looking at in an open
-    /// transaction, would cost the whole batch its leases. It also avoids deadlocks. If rows are missing from the result,
-    /// [`Builder::still`] tells locked ones from lost ones.
+    /// Rows locked by another session are skipped, which also avoids deadlocks. Waiting for one row that somebody holds
+    /// in an open transaction would let the whole batch's leases expire. For jobs missing from the result,
+    /// [`Builder::still`] distinguishes locked rows from lost leases.
     fn fenced(&self, change: &str, extra: &str, input: &str, gave_up: &str) -> String {
         let p = self.p;
         format!(
@@ -34,7 +34,7 @@ impl Builder<'_> {
                {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up\n\
              )\n\
              select * from did where {usual_path}",
-            // A handler may have inserted a row that refers to its job. Only a delete has to wait for that.
+            // A handler may have inserted a row with a foreign key to its job. That lock conflicts only with a delete.
             lock = if change.starts_with("delete") { "for update" } else { "for no key update" },
             usual_path = self.usual_path_for_triggers(),
             place = self.place(),
@@ -56,8 +56,8 @@ impl Builder<'_> {
     /// the work. The caller sets a very short lock timeout and then falls back to the other statement. If a row changes while
     /// it waits, the server checks the conditions again. Manual: "Read Committed Isolation Level".
     ///
-    /// A row for each job would cost more than the comparison of its token, so it returns a single one: `all`, or an array
-    /// with the places of the changed jobs.
+    /// Returning one row per job would cost more than checking the tokens, so the result is a single row: `all`, or an
+    /// array with the input positions of the changed jobs.
     pub(super) fn finish_at_once(&self, change: &str) -> String {
         format!(
             "with did as (\n  \
@@ -71,15 +71,15 @@ impl Builder<'_> {
         )
     }
 
-    /// $1 ids, $2 tokens. Returns the places of the jobs that are still leased with that token; with `alive`, only if the
-    /// lease hasn't expired.
+    /// $1 ids, $2 tokens. Returns the array positions of the jobs that are still leased with their token. With `alive`,
+    /// expired leases are excluded.
     pub(super) fn still(&self, alive: bool) -> String {
         let alive = if alive { self.is_alive() } else { String::new() };
         let (relation, is_leased) = (self.p.relation(), self.is_leased("f.job", "f.token"));
         format!("select f.place::text\nfrom unnest({PAIRS} join {relation} t on {is_leased}{alive}")
     }
 
-    /// Ends the jobs: deletes them, for queues without a history, or changes them with [`Builder::set_done`].
+    /// Finishes jobs. `change` is a delete for queues that keep no history, or an update with [`Builder::set_done`].
     pub(super) fn finish(&self, change: &str) -> String {
         self.fenced(change, "", PAIRS, "false")
     }
@@ -111,7 +111,7 @@ impl Builder<'_> {
         if p.attempts_count == AttemptsCount::Failures
             && let Some(attempts) = &c.attempts
         {
-            // The count stops at its limit, because the column's type may have no room for more.
+            // The count is capped at max_attempts, because a higher value could overflow the column.
             let next = match &c.max_attempts {
                 Some(max) => {
                     format!("case when {0} < {1} then {0} + 1 else {0} end", p.t(attempts), p.t(max))
@@ -144,8 +144,8 @@ impl Builder<'_> {
             if c.lease_token.is_some() {
                 set.push(format!("{} = greatest({} - 1, 0)", quote_ident(attempts), p.t(attempts)));
             } else if let Some(max) = &c.max_attempts {
-                // Holder and attempts are the fence here, so an attempt number can't be used twice. Instead of taking the
-                // attempt back, one more is allowed. The job fails before a smallint overflows.
+                // Holder and attempt number act as the fencing token, so a number must not be reused. Raise
+                // max_attempts instead of refunding the attempt. The job fails before a smallint would overflow.
                 let last = format!("{} >= {MAX_ATTEMPTS}", p.t(max));
                 status =
                     format!("case when {last} then {} else {status} end", self.state(&p.states.failed));
@@ -184,7 +184,7 @@ impl Builder<'_> {
         let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.ready))];
         set.extend(p.clear_lease());
         set.extend(self.set(c.started_at.as_ref(), "null"));
-        // If holder and attempts are the fence, an attempt number can't be used twice, so none is taken back.
+        // If holder and attempt number act as the fencing token, a number must not be reused, so there is no refund.
         if p.attempts_count == AttemptsCount::Claims
             && c.lease_token.is_some()
             && let Some(attempts) = &c.attempts
@@ -194,11 +194,11 @@ impl Builder<'_> {
         set
     }
 
-    /// $1 holder, $2 token, $3 and $4 ids and tokens of the jobs that the holder knows, $5 seconds since the claim was sent,
-    /// $6 lease in seconds.
+    /// $1 holder, $2 token, $3 and $4 ids and tokens of the jobs the worker knows it holds, $5 seconds since the claim
+    /// was sent, $6 lease in seconds.
     ///
-    /// No index has the tokens, so the leases are found by their end, which is roughly known. Without a token column, the
-    /// claim took those jobs of the holder that it doesn't know.
+    /// Tokens aren't indexed, so the leases are found by their expiry, which is roughly known. Without a token column,
+    /// any job that is leased to the worker but not listed in $3 and $4 is attributed to the lost claim.
     pub(super) fn undo_claim(&self) -> String {
         let (p, c) = (self.p, &self.p.columns);
         let Some(until) = c.locked_until.as_ref().map(|until| p.t(until)) else { return String::new() };
@@ -231,11 +231,11 @@ impl Builder<'_> {
         )
     }
 
-    /// $1 id, $2 token. Returns the size of a payload in bytes and its parts, in order.
+    /// $1 id, $2 token. Returns the payload in ordered chunks. Each row also has the total size in bytes.
     pub(super) fn payload(&self) -> String {
         let p = self.p;
         let Some(payload) = &p.columns.payload else { return String::new() };
-        // Without OFFSET 0 the payload would be read and converted again for each part.
+        // Without OFFSET 0 the payload would be read and converted again for each chunk.
         format!(
             "select octet_length(p.bytes), substring(p.bytes from n for {PART})\n\
              from (select textsend({payload}::text) as bytes from {rel} t\n      \

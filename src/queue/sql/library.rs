@@ -1,8 +1,8 @@
 //! Statements for the monitor: counts, the next due job, leases, lists of jobs, and one job in full. Payloads are never
 //! listed.
 //!
-//! Every statement reads a limited number of rows from each source of a state. Figures without a fitting index are
-//! [`MissingFigures`]: they read as null, and the queue says which index to add.
+//! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
+//! [`MissingFigures`]: they read as null, and the queue reports which index to add.
 
 use super::change::{group_by_cause, group_by_type, matches_query};
 use super::{ID, NAME, Statements, Types, USUAL_PATH};
@@ -13,10 +13,10 @@ use crate::queue::missing_indexes::{MissingFigures, Part};
 use crate::queue::profile::{Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
 
-/// Number of running jobs that are read to find the leases that end first, if no index has that order.
+/// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
 const UNORDERED_LEASES: i64 = 2_000;
 
-/// Time that the server has worked on the statement, in seconds. It comes after the other columns, so it's read last.
+/// The statement's execution time so far, in seconds. It follows the count columns, so it's evaluated after them.
 const TOOK: &str = "extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took";
 
 pub(in crate::queue) struct LibraryBuilder<'a> {
@@ -77,7 +77,7 @@ impl LibraryBuilder<'_> {
         out
     }
 
-    /// One SELECT for each source of a state's rows, with `between` in between.
+    /// Builds one SELECT per row source of a state, and joins them with `between`.
     pub(super) fn select_each(
         &self,
         state: JobState,
@@ -104,8 +104,8 @@ impl LibraryBuilder<'_> {
         format!("{} where {}", self.from(source), self.is(source))
     }
 
-    /// Condition that leaves out jobs before a mark of [`crate::queue::ReadFrom`], which only plain tables have. With `or` in it,
-    /// the server would read the index from its beginning.
+    /// Condition that skips jobs before a [`crate::queue::ReadFrom`] mark. Only plain tables use marks. The condition
+    /// must not contain an OR, or the server would scan the index from the start.
     fn since_mark(&self, time: &str, mark: &str) -> String {
         if self.p.library.is_some() {
             return String::new();
@@ -113,7 +113,7 @@ impl LibraryBuilder<'_> {
         format!(" and {time} >= to_timestamp({mark}::float8)")
     }
 
-    /// Conditions for running jobs: those whose lease ends after the mark, and those without an end, which only a mark leaves out.
+    /// Two conditions for running jobs: the lease expires at or after the mark, or it has no expiry and no mark is set.
     fn leased_since(&self, mark: &str) -> Vec<String> {
         if !self.p.has_lease() {
             return vec![String::new()];
@@ -163,7 +163,7 @@ impl LibraryBuilder<'_> {
         format!("({})::text", self.l.job.kind.as_deref().unwrap_or("''"))
     }
 
-    /// Like [`USUAL_PATH`], but functions and triggers of a library may name its tables without their schema.
+    /// Like [`USUAL_PATH`], but adds the library's schema, since its functions and triggers may use unqualified names.
     pub(super) fn library_path(&self) -> String {
         if self.p.library.is_none() {
             return USUAL_PATH.to_owned();
@@ -184,7 +184,7 @@ impl LibraryBuilder<'_> {
         }
     }
 
-    /// A time that the client's calendar can represent, or null.
+    /// The timestamp, or null if it's outside the range that the client can represent.
     pub(super) fn finite(&self, time: Option<&String>) -> String {
         time.map_or_else(
             || "null::timestamptz".to_owned(),
@@ -220,8 +220,8 @@ impl LibraryBuilder<'_> {
         })
     }
 
-    /// $1 the cap plus one. Counts expired leases. Without an index on their end, it looks only among the first running jobs;
-    /// the second column: there are more running.
+    /// $1 the cap plus one. Counts expired leases. Without an index on expiry, only the first running jobs are checked,
+    /// and the second column says whether there are more.
     fn expired(&self) -> String {
         let (until, is_expired) = (&self.l.lease.until, self.is_expired());
         if self.l.lease.order.as_ref().is_some_and(|order| order.starts_with(until)) {
@@ -359,7 +359,7 @@ impl LibraryBuilder<'_> {
         group_by_cause(self.types, &failed)
     }
 
-    /// ` order by …`, if an index has that order.
+    /// ` order by …`, or an empty string if no index provides that order.
     pub(super) fn order_by(&self, source: &RowSource, state: JobState, missing: &MissingFigures) -> String {
         if ORDERED.iter().any(|(figure, of)| *of == state && missing.has(*figure)) {
             return String::new();
@@ -390,8 +390,8 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// $1 limit of rows to read in each state, $3 limit of jobs to return for each state, $4 state or null, and those of
-    /// [`matches_query`]. `payload`: also searches the payloads.
+    /// $1 rows to read per state, $3 jobs to return per state, $4 state or null. See [`matches_query`] for the other
+    /// parameters. With `payload`, also searches the payloads.
     fn jobs(&self, missing: &MissingFigures, payload: bool) -> String {
         let job = &self.l.job;
         let searched = match &job.payload {
@@ -403,7 +403,7 @@ impl LibraryBuilder<'_> {
             let due = if state == JobState::Running { &self.l.lease.until } else { &job.run_at };
             let mut rows = self.rows(source);
             if state == JobState::Done {
-                // No index has only the done jobs, so look among the newest ones.
+                // Done jobs have no index of their own, so search the newest rows.
                 let order =
                     if self.has_id_column() { format!(" order by {} desc", job.id) } else { String::new() };
                 let newest = format!("(select * from {} t{order} limit $1) t", self.p.relation());
@@ -438,13 +438,13 @@ impl LibraryBuilder<'_> {
         selects.join("\nunion all\n")
     }
 
-    /// Whether the id is a column, so that an index has the newest jobs.
+    /// Whether the id is a plain column, so that its index can find the newest jobs.
     pub(super) fn has_id_column(&self) -> bool {
         self.p.library.is_none()
             || self.l.job.id.strip_prefix("t.").is_some_and(|column| !column.contains(' '))
     }
 
-    /// $1 type, with or without its queue: the id of its first job, waiting ones before others.
+    /// Finds the id of the first job of type $1 (with or without the queue prefix). Waiting jobs come first.
     fn first_of_type(&self, missing: &MissingFigures) -> String {
         let only = self.kind_alone();
         let first = |state| {
@@ -478,13 +478,13 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// $1 limit, $2 id: the transaction that has a job locked.
+    /// Finds the transaction that has locked a job. $1 limit, $2 id.
     fn job_lockers(&self) -> String {
         let (relation, by_id) = (self.p.relation(), self.by_id("$2"));
         lockers_of(&format!("select t.xmax as x from {relation} t where {by_id}"))
     }
 
-    /// $1 limit, $2 time: ready jobs that were due before it.
+    /// Counts the ready jobs that were due before $2, up to the limit $1.
     fn ahead(&self) -> String {
         let earlier = self.select_each(JobState::Ready, "\nunion all\n", |source| {
             let due = self.l.to_timestamptz(&self.due(source));
@@ -493,7 +493,7 @@ impl LibraryBuilder<'_> {
         format!("select count(*) from (select * from (\n{earlier}\n) a limit $1) capped")
     }
 
-    /// $1 id. Looks first in the states whose rows are in another table.
+    /// Reads the job with id $1. States whose rows are in another table are checked first.
     fn job(&self, payload: bool) -> String {
         let (columns, by_id) = (self.all_columns(payload), self.by_id("$1"));
         let select = |from: &str, state: &str, also: &str| {
@@ -545,7 +545,7 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// $1 limit of rows to read: the first ready jobs, and the transactions that have them locked.
+    /// Finds the transactions that have locked any of the first $1 ready jobs.
     fn locked_rows(&self, missing: &MissingFigures) -> String {
         let source = self.l.sources(JobState::Ready).iter().find(|source| source.from.is_none());
         let Some(source) = source.filter(|_| !missing.lacks_state(JobState::Ready)) else {

@@ -1,5 +1,5 @@
-//! Describes a plain table in SQL, the way profiles of other libraries do, so that the statements of the monitor and of
-//! operators are written once. Two statements look for what only pgwake's own workers stumble over.
+//! Describes a plain table as a `Library`, so that monitoring and operator statements are written only once. Also
+//! builds two checks specific to pgwake's own workers: `locked_rows` and `inconsistent`.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::model::{JobAction, JobState};
 use crate::queue::profile::{ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
 use crate::text::quote_ident;
 
-/// Longest part of an earlier error that is kept, in characters.
+/// Number of characters of the previous error that are kept when an operator gives up on a job.
 const BEFORE: u32 = 2000;
 
 impl Builder<'_> {
@@ -119,8 +119,8 @@ impl Builder<'_> {
             }
             JobAction::Retry => {
                 set.extend([status(&p.states.ready), due_now]);
-                // Allows one more attempt instead of counting from 0 again. If holder and attempts are the fence, a repeated
-                // number would let a late worker finish the new run.
+                // Allow one more attempt instead of resetting the count. If holder and attempt number act as the
+                // fencing token, a reused number would let a late worker finish the new run.
                 if let (Some(attempts), Some(max)) = (&c.attempts, &c.max_attempts) {
                     // At the limit nothing is added, so that an overflow doesn't fail a bulk retry.
                     set.push(format!(
@@ -149,9 +149,9 @@ impl Builder<'_> {
         set.join(", ")
     }
 
-    /// $1 limit of rows to read, $2 mark: the first due jobs, and the transactions that have them locked. `pg_locks` doesn't list row
-    /// locks, but a locked row has the locker's transaction number as xmax, and each transaction holds a lock on its own
-    /// number. For a prepared transaction that lock has no backend.
+    /// Finds the transactions that have locked the first due jobs. $1 row limit, $2 mark. `pg_locks` doesn't list row
+    /// locks, but a locked row has the locker's transaction id as its xmax, and each transaction holds a lock on its
+    /// own id. For a prepared transaction, that lock has no backend.
     pub(super) fn locked_rows(&self) -> String {
         let p = self.p;
         let columns = format!("t.xmax as x, {} as id, {} as due", p.id(), p.claim_order());
@@ -162,8 +162,8 @@ impl Builder<'_> {
         ))
     }
 
-    /// $1 the cap plus one. Counts jobs that no worker will ever take: without a due time, leased until infinity, or put off
-    /// until infinity. All are at one end of an index.
+    /// $1 the cap plus one. Counts jobs that no worker will ever claim: without a due time, leased until infinity, or
+    /// scheduled for infinity. Such jobs sort to one end of an index, so they're cheap to find.
     pub(super) fn inconsistent(&self) -> String {
         let p = self.p;
         let (ready, running, run_at) = (p.is_ready(), p.is_running(), p.run_at());

@@ -3,7 +3,7 @@
 use super::Builder;
 
 impl Builder<'_> {
-    /// $1 rows of a page, $2 seconds to keep finished jobs; with `after`, $3 the id after which the page begins.
+    /// $1 rows per page, $2 seconds to keep finished jobs. With `after`, the page starts after id $3.
     ///
     /// Reading a page locks nothing, so claims don't skip its rows. Only rows to delete are locked. Rows that another session
     /// has locked are left for the next time, and so are rows that changed since the page was read: they have a new ctid.

@@ -1,24 +1,24 @@
 //! Shapes for frames, bars and symbols, so that they need no font.
 
-/// How to draw something, in the order of drawing.
+/// How a layer is drawn. The variants are in drawing order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Brush {
-    /// Fills an area to this share, as `.25`.
+    /// Fills an area at this opacity, such as `.25`.
     Shade(&'static str),
     Fill,
     Stroke,
-    /// Dots, as lines of no length with round ends.
+    /// Dots, drawn as near-zero-length lines with round caps.
     Dots,
     Underline,
     Text,
 }
 
-/// The shape of `c` in the cell whose upper left corner is (x, y), as data of an SVG path; `None` when the font draws it. Fonts
-/// draw the symbols of levels and states very differently, some as coloured emoji.
+/// SVG path data for `c` in the cell whose top left corner is (x, y), or `None` to leave it to the font. Level and
+/// state symbols are shapes because fonts draw them very differently, some as coloured emoji.
 pub(super) fn shape(c: char, x: u32, y: u32) -> Option<(Brush, String)> {
-    // A cell has 9 by 19 units. Lines lie between two units, which keeps them sharp.
+    // A cell is 9 by 19 units. Lines sit on half-unit coordinates, which keeps them sharp.
     let (brush, path) = match c {
-        // absolute, so that the next one can extend it
+        // absolute coordinates, so that `join` can merge adjacent segments
         '─' => return Some((Brush::Stroke, format!("M{x} {}.5h9", y + 9))),
         '▁'..='▇' => {
             let high = 2.375 * f64::from(c as u32 - '▁' as u32 + 1);

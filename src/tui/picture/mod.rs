@@ -1,8 +1,8 @@
 //! Screenshots: draws a buffer as SVG. The same buffer always gives the same bytes.
 //!
-//! In the output of other converters, the font decides where columns are. If it lacks a glyph, the viewer takes one of
-//! another width, and frames fall apart. Here every run of text has a fixed position and width. Frames, bars and symbols
-//! are shapes that need no font.
+//! Other converters let the font determine column positions. If the font lacks a glyph, the viewer substitutes a glyph
+//! of a different width, and frames fall apart. Here every run of text has a fixed position and width. Frames, bars and
+//! symbols are shapes that need no font.
 
 mod glyph;
 
@@ -36,7 +36,7 @@ struct Ink {
     bold: bool,
 }
 
-/// Everything that has the same colour and is drawn in the same way.
+/// SVG fragments, grouped by ink and brush.
 type Layers = BTreeMap<(Ink, Brush), String>;
 
 /// The screen of `app` at `now` in a terminal of `size`.
@@ -137,7 +137,7 @@ fn row(buf: &Buffer, y: u16, plain: (Rgb, Rgb), grounds: &mut String, layers: &m
     end_run(layers, run, y);
 }
 
-/// Adds a symbol as a shape, to the current run, or as text of its own.
+/// Draws a symbol as a shape, as part of the current text run, or as a separate text element.
 fn place(
     symbol: &str,
     (x, y, cells): (u16, u16, u16),
@@ -177,7 +177,7 @@ fn place(
     }
 }
 
-/// Adds a stroke. A horizontal line that continues the last one extends it.
+/// Appends a stroke. Adjacent horizontal lines are merged.
 fn join(strokes: &mut String, stroke: &str) {
     let straight = |s: &str| -> Option<(u32, String, u32)> {
         let (at, len) = s.strip_prefix('M')?.split_once('h')?;
@@ -235,13 +235,13 @@ fn looks(cell: &Cell, (plain, ground): (Rgb, Rgb)) -> (Ink, Option<Rgb>, bool) {
     if has(Modifier::DIM) {
         colour = mix(behind.unwrap_or(ground), colour, 0.6);
     }
-    // a bold blank would end a run for nothing
+    // a bold space would end a run needlessly
     let blank = cell.symbol().trim().is_empty();
     let ink = Ink { colour, bold: has(Modifier::BOLD) && !blank };
     (ink, behind, has(Modifier::UNDERLINED))
 }
 
-/// `share` of `b` over `a`.
+/// Blends two colours. A `share` of 0 gives `a`, and 1 gives `b`.
 fn mix(a: Rgb, b: Rgb, share: f64) -> Rgb {
     let part = |a: u8, b: u8| (f64::from(a) + (f64::from(b) - f64::from(a)) * share).round() as u8;
     (part(a.0, b.0), part(a.1, b.1), part(a.2, b.2))

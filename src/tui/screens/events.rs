@@ -42,7 +42,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let grid = Grid { list: List::Events, columns: Line::COLUMNS, rows: ui.app.events(), empty };
     grid.draw(ui, buf, inner, |line, _| {
         let mut pieces = pieces(ui, line, &line.text);
-        // the grid adds its own gap behind the time
+        // the grid adds its own gap after the time
         pieces[0].0 = ui.app.clock(line.wall);
         let event = pieces.split_off(1);
         vec![pieces, event]
@@ -66,7 +66,7 @@ pub(in crate::tui) fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let cells = usize::from(inner.width).saturating_sub(INDENT).max(8);
     let newest = ui.app.world().log.newest().take(height);
     let lines: Vec<(&Line, Vec<String>)> = newest.map(|l| (l, paint::wrap(&l.text, cells))).collect();
-    // two rows each unless all fit; the Events screen has the full text
+    // at most two rows per event, unless everything fits; the Events screen has the full text
     let all: usize = lines.iter().map(|(_, wrapped)| wrapped.len()).sum();
     let most = if all <= height { usize::MAX } else { 2 };
     let mut rows = Vec::new();

@@ -1,4 +1,4 @@
-//! Jobs by type and why jobs failed. From there, lists of single jobs. Payloads are never read for a list.
+//! Jobs by type and by cause of failure. Each row opens a list of individual jobs. Lists never fetch payloads.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
@@ -19,7 +19,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(view) = ui.app.jobs_view() {
         return draw_jobs(ui, buf, area, view);
     }
-    // each gets the rows that it needs, and the types get at least half
+    // each panel gets the rows it needs; if both don't fit, the causes get at most half
     let causes = (ui.app.causes().len() as u16 + 3).clamp(4, area.height / 2);
     let types = (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes).max(5));
     let [types, causes] = Layout::vertical([Constraint::Length(types), Constraint::Min(0)]).areas(area);
@@ -46,7 +46,7 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
 }
 
-/// Seconds since the types were counted, and whether that's too long ago.
+/// Age of the per-type counts in seconds, and whether they are stale.
 fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
     let (backlog, at) = ui.app.queue()?.backlog.as_ref()?;
     let seconds = ui.app.shown_now(ui.now).mono.saturating_sub(*at).as_secs_f64();
@@ -255,7 +255,7 @@ pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> 
 
 fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
     let running = job.state == Some(JobState::Running);
-    // Workers renew leases, so compare them with the time when this list was read.
+    // Workers renew leases, so compare expiries with the time the list was read, not with the current time.
     let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
     let now = read_at.filter(|_| running).unwrap_or_else(|| ui.app.live_server_now(ui.now));
     let left = job.due.map(|due| (due - now).as_seconds_f64());

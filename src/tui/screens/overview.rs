@@ -1,4 +1,4 @@
-//! The first screen: vital signs, the last minutes as charts, job types, causes of failure, workers and events.
+//! The first screen: vital signs, charts of the last few minutes, job types, causes of failure, workers and events.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
@@ -17,7 +17,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let [left, right] = Layout::horizontal([Constraint::Fill(1), Constraint::Fill(1)]).areas(charts);
     flow::draw_waiting(ui, buf, left);
     flow::draw_rates(ui, buf, right);
-    // A list without room for itself appears when the cursor is in it.
+    // A list that doesn't fit replaces another list while it has the focus.
     let cursor = ui.app.list();
     if area.width < 80 {
         let draw = match cursor {

@@ -1,4 +1,4 @@
-//! Sessions that block the queue or might, and what concerns the server as a whole.
+//! Sessions that block or might block the queue, and server-wide figures.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -71,11 +71,11 @@ fn draw_server_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, warning: Option<V
     paint::draw_lines(buf, inner, &lines);
 }
 
-/// Sessions this role can't see, with the GRANT that shows them; otherwise the snapshot that keeps dead rows.
+/// Warns about sessions hidden from this role (with the GRANT to fix it), or else the snapshot that holds back VACUUM.
 fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
     let hidden = ui.app.sample().and_then(|s| s.evidence.hidden.value()).filter(|h| h.sessions > 0);
     if let Some(h) = hidden {
-        // short: at 60 columns the statement must still be whole
+        // kept short, so that the whole GRANT fits in 60 columns
         let count = ui.piece(format!("{} hidden · ", count(h.sessions)), Role::Warn);
         return Some(vec![count, ui.piece(h.grant(), Role::Accent)]);
     }

@@ -1,4 +1,4 @@
-//! Wake-ups: the path of a job in milliseconds, what each worker does at any moment, and what a wake-up is worth.
+//! The Wake-ups screen: a job's steps in milliseconds, a timeline per worker, and how much waiting wake-ups save.
 
 use chrono::{DateTime, TimeDelta, Utc};
 use ratatui::buffer::Buffer;
@@ -15,9 +15,9 @@ use crate::tui::widgets::rows::{Rows, push_wrapped};
 use crate::tui::{Role, Ui};
 
 const COLUMN: TimeDelta = TimeDelta::milliseconds(100);
-/// Cells for the name of a lane.
+/// Width of a timeline's label, in cells.
 const NAME: usize = 14;
-/// Lanes above those of the workers, and the frame.
+/// Rows taken by the three timelines above the workers, plus the frame.
 const OTHER_LANES: u16 = 3 + 2;
 const VALUE_HEIGHT: u16 = 5;
 
@@ -25,7 +25,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let workers = u16::try_from(ui.app.workers().len().max(1)).unwrap_or(u16::MAX);
     let value = if area.height >= 20 && lesson(ui).is_none() { VALUE_HEIGHT } else { 0 };
     let all = steps(ui, usize::from(area.height), usize::MAX);
-    // When room is short, the other lanes give way to the steps, and the steps to the workers.
+    // When space is tight, worker timelines have priority, then the steps, then the other timelines.
     let wanted = u16::try_from(all.len()).unwrap_or(u16::MAX).clamp(5, 12) + 2;
     let room = area.height.saturating_sub(value);
     let most = workers.saturating_add(OTHER_LANES);
@@ -38,7 +38,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     draw_value(ui, buf, Rect { y: middle.bottom(), height: value, ..area });
 }
 
-/// The steps of the lesson, or of one job every few seconds, the newest first. `room` is the number of rows for a lesson.
+/// The lesson's steps, or the steps of one job every few seconds, newest job first. `room` is the height for a lesson.
 fn steps(ui: Ui<'_>, rows: usize, room: usize) -> Vec<Vec<Piece>> {
     let Some(queue) = ui.app.queue() else { return Vec::new() };
     let newest = ui.app.steps_until(ui.now);
@@ -129,7 +129,7 @@ fn why_no_steps(ui: Ui<'_>) -> String {
     text.to_owned()
 }
 
-/// The edges of the columns that end with the newest moment. They lie on whole columns, so that the lanes move evenly.
+/// Time boundaries of the columns, oldest first. They are multiples of `COLUMN`, so that the timelines scroll evenly.
 fn column_edges(ui: Ui<'_>, columns: usize) -> Vec<DateTime<Utc>> {
     let newest = ui.app.steps_until(ui.now);
     let over = newest.timestamp_millis().rem_euclid(COLUMN.num_milliseconds());
@@ -148,7 +148,7 @@ fn draw_lanes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let Some(queue) = ui.app.queue().filter(|_| inner.height > 0) else { return };
     let mut edges = column_edges(ui, usize::from(inner.width).saturating_sub(NAME + 1));
     if let Some(newest) = ui.app.sample().filter(|_| ui.app.is_stale(ui.now)) {
-        // Nothing is known of the time since then.
+        // Nothing is known about the time after the newest sample.
         edges.truncate(edges.partition_point(|edge| *edge <= newest.taken_at).max(1));
     }
     let name = |text: &str, role| ui.piece(format!("{} ", fit_middle(text, NAME)), role);
@@ -168,7 +168,7 @@ fn draw_lanes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         vec![name("wake-ups", Role::Dim), ui.piece(heard, Role::Accent)],
         vec![name("jobs waiting", Role::Dim), ui.piece(spark(&ready, most), Role::Spark)],
     ];
-    // Only the demo's producers tell when they commit.
+    // Only the demo's producers report their commits.
     if !queue.steps.knows(&Who::Producer) {
         lines.remove(0);
     }
@@ -182,7 +182,7 @@ fn draw_lanes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         let mut line = vec![name(&worker.name, Role::Text)];
         if let Some(row) = &worker.row {
             let mut cells = queue.steps.cells(&Who::Worker(worker.name.clone()), &edges);
-            // Old reports don't say who is dead.
+            // A stale sample can't prove that a worker is dead.
             if !ui.app.is_stale(ui.now) && !row.is_alive(ui.app.server_now(ui.now)) {
                 let known = edges.partition_point(|edge| *edge <= row.seen_at).min(cells.len());
                 cells[known..].fill(Cell::Gone);
@@ -197,7 +197,7 @@ fn draw_lanes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     draw_legend(ui, buf, area);
 }
 
-/// Symbol, colour and meaning of what a worker does.
+/// Symbol, colour and legend text for a worker's activity.
 fn legend_entry(cell: Cell) -> (&'static str, Role, &'static str) {
     match cell {
         Cell::Unknown => (" ", Role::Dim, ""),
@@ -246,7 +246,6 @@ fn draw_legend(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     );
 }
 
-/// The sum of the counters of all workers.
 fn sum_of_counters(ui: Ui<'_>) -> Option<Counters> {
     let rows = ui.app.sample()?.workers.value()?;
     Some(rows.iter().fold(Counters::default(), |sum, row| sum.plus(&row.counters)))

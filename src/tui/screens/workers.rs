@@ -1,4 +1,4 @@
-//! Workers: the one in this program, others that report, and those known only by their leases.
+//! The Workers screen: the embedded worker, other workers that report, and workers known only by their leases.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -41,7 +41,7 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     pieces.extend(filter_title(ui, List::Workers));
     let Some(s) = ui.app.sample() else { return pieces };
     let now = ui.app.server_now(ui.now);
-    // Old reports don't say who is alive now.
+    // Stale reports don't show which workers are alive now.
     if let Some(rows) = s.workers.current().filter(|_| !ui.app.is_stale(ui.now)) {
         let (alive, gone): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.is_alive(now));
         pieces.push(ui.piece(format!(" · {} alive", alive.len()), Role::Dim));
@@ -93,7 +93,7 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
     cells
 }
 
-/// The worker's own reports.
+/// Cells for the figures that the worker itself reports.
 fn report_cells(ui: Ui<'_>, r: &WorkerRow, w: &[usize], role: Role) -> [Vec<Piece>; 8] {
     let limits = &ui.app.setup().thresholds;
     let success = r.counters.claim_success();

@@ -17,13 +17,13 @@ pub struct JobView {
     pub id: String,
     pub payload: bool,
     pub detail: Option<JobDetail>,
-    /// Whether an answer is still to come.
+    /// Whether a request for the job is in flight.
     pub is_asked: bool,
     pub top: usize,
 }
 
 impl JobView {
-    /// Takes over a newer answer. Answers that only refresh the job come without its payload.
+    /// Stores a newer response. A refresh doesn't include the payload, so a payload that's already loaded is kept.
     pub(super) fn answer(&mut self, mut detail: JobDetail) {
         let kept = self.detail.as_ref().and_then(JobDetail::payload).filter(|p| p.text.is_some());
         if let Some(kept) = kept.filter(|_| detail.payload().is_some_and(|p| p.text.is_none())) {
@@ -46,7 +46,7 @@ pub enum Dialog {
     Text {
         title: String,
         lines: Vec<String>,
-        /// Sent by Enter, if this is a question.
+        /// If set, the dialog asks for confirmation, and Enter sends this intent.
         intent: Option<Intent>,
     },
     Alerts {
@@ -70,7 +70,7 @@ pub enum Dialog {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Choice {
     pub title: &'static str,
-    /// The visible effect.
+    /// The visible effect of a fault, or the command-line name of a lesson.
     pub expect: &'static str,
     pub intent: Intent,
 }
@@ -160,7 +160,7 @@ impl Dialog {
     }
 }
 
-/// How far a key scrolls. The arrow keys always do, because the mouse wheel sends them.
+/// How many rows a key scrolls. The arrow keys work regardless of the keymap, because the mouse wheel sends them.
 fn distance(key: Key, keys: &Keymap) -> Option<isize> {
     match (key, keys.lookup(key, |scope| scope == Scope::Everywhere)) {
         (Key::Up, _) | (_, Some(Action::Up)) => Some(-1),
@@ -196,7 +196,8 @@ fn runbook_key(alert: usize, key: Key, keys: &Keymap) -> Outcome {
     let action = keys.lookup(key, |scope| scope != Scope::Replay);
     let is_named = |action: &Action| FINDINGS[alert].actions().any(|named| named == *action);
     match action.filter(is_named) {
-        // These need a selected row, so show a list first. For a release, it's the last one that the runbook names before it.
+        // These actions need a selected row, so show a list instead. For a release, show the last screen that the
+        // runbook mentions before the release step.
         Some(release @ Action::Job(JobAction::Release)) => {
             let before = FINDINGS[alert].actions().take_while(|action| *action != release);
             let list = before.filter(|action| matches!(action, Action::Show(_))).last();

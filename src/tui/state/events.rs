@@ -32,7 +32,7 @@ pub struct Line {
     pub seq: u64,
     /// The client's wall clock, display only.
     pub wall: DateTime<Utc>,
-    /// Monotonic.
+    /// The client's monotonic clock.
     pub at: Duration,
     pub tone: Tone,
     pub text: String,
@@ -183,7 +183,7 @@ impl Log {
     }
 }
 
-/// `can't release: not connected`. The action is a verb with its object; recordings also have `this` and `stopping`.
+/// `can't release: not connected`. `action` is a verb phrase; `this` and `stopping` (in recordings) become "do that".
 pub(super) fn refusal_text(action: &str, why: &str) -> String {
     let action = if matches!(action, "this" | "stopping") { "do that" } else { action };
     format!("can't {action}: {why}")

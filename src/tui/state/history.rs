@@ -1,9 +1,9 @@
 //! Compressed samples of the last hour, for stepping back in time.
 //!
-//! Each sample is stored as JSON, compressed with an earlier one as dictionary. Most of it repeats, so a few hundred
-//! bytes are enough instead of ten thousand. The last five minutes are kept in full (at most one sample a second),
-//! older ones one in five, and none longer than [`SPAN`]. Lists are cut to their first rows ([`trim_lists`]). If a
-//! queue needs more than [`BOUND`] bytes, more old samples are dropped.
+//! Each sample is stored as JSON, compressed with an earlier sample as the dictionary. Samples are very similar, so
+//! each takes a few hundred bytes instead of ten thousand. The last five minutes are kept in full (at most one sample a
+//! second). Beyond that, one sample in five is kept, for up to [`SPAN`]. Lists are truncated ([`trim_lists`]). If a
+//! history needs more than [`BOUND`] bytes, more old samples are dropped.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use crate::model::{Reading, Sample};
 
-/// Memory limit for one queue, bytes.
+/// Memory limit for one history, in bytes. Each queue has two histories: samples and backlogs.
 pub const BOUND: usize = 2 * 1024 * 1024;
 
 /// Samples are kept this long.
@@ -29,13 +29,13 @@ const KEEP_ALL: Duration = Duration::from_secs(5 * 60);
 /// One in this many older samples is kept.
 const KEEP_ONE_IN: usize = 5;
 
-/// Samples that follow the previous one faster are left out.
+/// Minimum time between stored samples. Samples that arrive sooner are skipped.
 const MIN_DISTANCE: Duration = Duration::from_millis(900);
 
-/// So many samples share a dictionary.
+/// Number of consecutive samples that share a dictionary.
 const SHARE: usize = 120;
 
-/// Samples with longer JSON are left out, bytes.
+/// Samples whose JSON exceeds this many bytes are skipped.
 const MAX_JSON: usize = 1024 * 1024;
 
 /// Lists are cut to this many rows.
@@ -55,8 +55,8 @@ struct Moment {
 #[derive(Clone, Debug, Default)]
 pub struct History(VecDeque<Moment>);
 
-/// Buffers that all samples share. With a new buffer for each, cut to size after compression, the heap would
-/// fragment and grow.
+/// Buffers reused for all samples. Allocating a buffer per sample and shrinking it after compression would fragment and
+/// grow the heap.
 #[derive(Clone, Debug, Default)]
 pub struct Scratch {
     json: Vec<u8>,
@@ -64,7 +64,7 @@ pub struct Scratch {
 }
 
 impl History {
-    /// Adds a sample. One that can't be stored is left out, as if it had never been taken.
+    /// Adds a sample, or silently skips it if it can't be stored.
     pub fn push<T: Serialize>(
         &mut self,
         what: &T,
@@ -103,7 +103,7 @@ impl History {
             m.at + SPAN >= now && (m.at + KEEP_ALL >= now || m.number.is_multiple_of(KEEP_ONE_IN))
         });
         while self.bytes() > BOUND && self.0.len() > 1 {
-            // every second one of the older half
+            // drop every other sample in the older half
             let (half, mut i) = (self.0.len() / 2, 0);
             self.0.retain(|_| {
                 i += 1;
@@ -133,11 +133,11 @@ impl History {
         self.0.iter().map(|m| m.at).find(|m| *m > at)
     }
 
-    /// The newest sample at the moment `at`, with its time.
+    /// The newest sample at or before `at`, with its monotonic and wall-clock times.
     pub fn at<T: DeserializeOwned>(&self, at: Duration) -> Option<(T, Duration, DateTime<Utc>)> {
         let moment = self.0.iter().rfind(|m| m.at <= at)?;
         let json = decompress_with_dict(&moment.packed, moment.length, &moment.dictionary).ok()?;
-        // Through `Value`, as in recordings: another way to read samples would make builds slower.
+        // Deserialize via `Value`, as recordings do. Instantiating a second deserializer would slow down builds.
         let json: Value = serde_json::from_slice(&json).ok()?;
         Some((serde_json::from_value(json).ok()?, moment.at, moment.wall))
     }

@@ -104,7 +104,7 @@ pub(super) fn on_sample(world: &mut World, sample: Sample, now: Now) {
     log_expired(world, before.as_deref(), &sample, now);
 }
 
-/// Logs one line when leases expire and one when none is left.
+/// Logs a line when the first expired leases appear, and another when none are left.
 fn log_expired(world: &mut World, before: Option<&Sample>, after: &Sample, now: Now) {
     let count = |s: &Sample| s.counts.expired.current().copied();
     let Some(is) = count(after) else { return };

@@ -1,4 +1,4 @@
-//! Asks the server for lists of jobs or one job, and handles the answers.
+//! Requests job lists and job details from the server, and handles the responses.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,9 +13,9 @@ use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
 pub struct JobsView {
     pub queue: String,
     pub query: JobQuery,
-    /// The type, the cause or the search, for people.
+    /// Display text for the type, cause or search.
     pub title: String,
-    /// The answer and when it came (monotonic).
+    /// The response and when it arrived (monotonic).
     pub list: Option<(Arc<JobList>, Duration)>,
 }
 
@@ -38,7 +38,7 @@ pub(super) fn open_cause(app: &mut App, now: Now) -> Option<Intent> {
 }
 
 impl App {
-    /// Whether Enter searches the table, because no row matches the filter, or none has the id that it looks like.
+    /// Whether Enter searches the queue table: no row matches the filter, or it looks like a job id that isn't listed.
     pub fn would_search(&self) -> bool {
         let table = self.table(self.list());
         let text = table.filter.trim();
@@ -72,7 +72,6 @@ fn open_jobs(app: &mut App, query: JobQuery, title: String, now: Now) -> Option<
     Some(intent)
 }
 
-/// Opens the selected job, with or without its payload.
 pub(super) fn open_selected_job(app: &mut App, payload: bool, now: Now) -> Option<Intent> {
     let list = if app.list() == List::Leases { List::Leases } else { List::Jobs };
     let id = app.table(list).selection.key()?.id.clone();
@@ -95,7 +94,7 @@ pub(super) fn open_job(
     Some(intent)
 }
 
-/// Asks for the open job again, so that it stays current. Waits for the last answer first.
+/// Requests the open job again to keep it current, unless a request is already in flight.
 pub(super) fn refresh_job(app: &mut App) -> Option<Intent> {
     let Some(Dialog::Job(view)) = &mut app.dialog else { return None };
     let (queue, id) = (view.queue.clone(), view.id.clone());
@@ -125,7 +124,7 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
                 let found = found.filter(|id| is_first && list.query.text.as_ref() == Some(id));
                 view.list = Some((Arc::new(*list), now.mono));
                 arrange(app, List::Jobs);
-                // a search for an id leads to its job, unless a person has opened something else meanwhile
+                // a search for an id opens that job, unless the user has opened a dialog in the meantime
                 let found = found.filter(|_| app.dialog.is_none())?;
                 return open_job(app, queue, found, false, now);
             }

@@ -22,7 +22,7 @@ pub enum List {
     Events,
 }
 
-/// Width of the column with a bar until a lease expires, and the time left.
+/// Width of the lease expiry column: the bar plus the time left.
 pub const EXPIRY: usize = 16;
 
 impl List {
@@ -83,7 +83,7 @@ impl App {
         self.typing
     }
 
-    /// Rows of the Leases screen. By default those that expire first lead, so expired ones are on top.
+    /// Rows of the Leases screen. The default order is by expiry, so expired leases are on top.
     pub fn leases(&self) -> Vec<&Lease> {
         let all = self.sample().and_then(|s| s.leases.value()).map_or(&[][..], Vec::as_slice);
         self.table(List::Leases).order.iter().filter_map(|i| all.get(*i)).collect()
@@ -97,7 +97,7 @@ impl App {
         self.queue()?.backlog.as_ref().map(|(b, _)| b.as_ref())
     }
 
-    /// The data on the screen by which findings are judged.
+    /// The input for evaluating findings, built from the data on the screen.
     pub fn finding_facts(&self, now: Now) -> Option<Facts<'_>> {
         self.queue()?.facts(&self.setup, self.shown_now(now).mono)
     }
@@ -106,7 +106,7 @@ impl App {
         self.table(List::Types).order.iter().filter_map(|i| self.types.get(*i)).collect()
     }
 
-    /// The type with the cursor, or the one whose jobs are listed.
+    /// The job type under the cursor, or the type whose jobs are listed.
     pub fn selected_type(&self) -> Option<&TypeLine> {
         let open = self.jobs.as_ref().filter(|_| self.list() == List::Jobs);
         let selected = self.table(List::Types).selection.key().map(|key| &key.id);
@@ -114,7 +114,7 @@ impl App {
         self.types.iter().find(|line| Some(&line.key) == key)
     }
 
-    /// The pause of the type with the cursor.
+    /// The pause that applies to the selected job type.
     pub fn selected_pause(&self) -> Option<&Pause> {
         self.pause_of(&self.selected_type()?.job_type)
     }
@@ -151,7 +151,7 @@ impl App {
         self.table(List::Sessions).order.iter().filter_map(|i| self.sessions.get(*i)).collect()
     }
 
-    /// The row of `rows` with the cursor of `list`.
+    /// Finds the row that is selected in `list` among `rows`.
     pub(super) fn selected<'a, R: Row>(
         &self,
         list: List,
@@ -193,7 +193,7 @@ impl App {
     }
 }
 
-/// Job states in the order of their columns.
+/// Job states in the order of `TypeLine::jobs`.
 pub const COUNTED: [JobState; 4] =
     [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];
 
@@ -211,11 +211,11 @@ pub struct TypeLine {
     pub times: JobTimes,
 }
 
-/// Below this number of ready jobs, types are in the order of their names.
+/// Types with fewer ready jobs than this are sorted by name only.
 const FEW: u64 = 16;
 
-/// One line per type. Those with about twice as many ready jobs come first, then the order is by name. So it doesn't change
-/// all the time under the cursor.
+/// One line per type, sorted by ready jobs (descending, in power-of-two buckets), then by name. The buckets keep the
+/// order from changing constantly under the cursor.
 pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
     let mut lines: Vec<TypeLine> = Vec::new();
     let mut at = std::collections::HashMap::new();
@@ -264,8 +264,8 @@ fn is_gone(row: &WorkerRow, holder: Option<&Holder>, now: DateTime<Utc>) -> bool
     (now - row.seen_at).num_seconds() > GONE_S && holder.is_none_or(|h| h.held == 0)
 }
 
-/// Dead workers with leases come first, the longest lease on top. Then those with expired leases, the one in this dashboard,
-/// and the others by name. Dead ones without leases come last.
+/// Sorts dead workers with leases first, latest expiry on top. Next come workers with expired leases, the embedded
+/// worker, and the rest by name. Dead workers without leases come last.
 fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let Some(sample) = app.sample() else { return Vec::new() };
     let here = app.world().worker.name();
@@ -288,7 +288,7 @@ fn worker_lines(app: &App) -> Vec<WorkerLine> {
             lines.push(WorkerLine { name, row: None, holder, here });
         }
     }
-    // If reports can't be read, the last ones say who was alive then.
+    // The reports may be stale after a failed read, so judge liveness as of the time they were read.
     let read_at = sample.workers.at().unwrap_or(sample.taken_at);
     lines.sort_by(|a, b| {
         let first = |w: &WorkerLine| {

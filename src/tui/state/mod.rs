@@ -77,15 +77,15 @@ pub enum Msg {
         row: usize,
         top: usize,
     },
-    /// Click on the head of a column.
+    /// Click on a column header.
     Head(List, usize),
     Tick,
     /// New position of the replay.
     Playing(Playing),
 }
 
-/// Rows of a full-height list screen that aren't list rows: four lines at the top, the frame, the column heads, the
-/// footer. Paging depends on it.
+/// Screen rows that a full-height list can't use: four lines at the top, the frame, the column headers and the footer.
+/// Used to compute the page size.
 pub const LIST_CHROME: u16 = 8;
 
 /// State of the dashboard. Only [`update`] changes it.
@@ -93,7 +93,7 @@ pub const LIST_CHROME: u16 = 8;
 pub struct App {
     setup: Setup,
     world: World,
-    /// The moment on the screen while it's frozen.
+    /// The data and time that the screen shows while it's frozen.
     frozen: Option<Box<(World, Now)>>,
     past: Past,
     current: usize,
@@ -107,18 +107,18 @@ pub struct App {
     types: Vec<TypeLine>,
     workers: Vec<WorkerLine>,
     sessions: Vec<SessionLine>,
-    /// Jobs: the list of single jobs, if one is open.
+    /// Jobs screen: the list of individual jobs, if open.
     jobs: Option<JobsView>,
-    /// The list with the cursor, on screens with several.
+    /// The focused list, on screens with several lists.
     focus: List,
     typing: bool,
-    /// Leases: show only those of this worker.
+    /// Leases screen: show only this worker's leases.
     only_holder: Option<String>,
     playing: Option<Playing>,
     /// Sampling interval chosen by key, milliseconds.
     pace: Option<u64>,
     pub theme: usize,
-    /// Wake-ups in slow motion: since when (monotonic), and the moment it began with, by the server's clock.
+    /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,
     quit: bool,
 }
@@ -142,7 +142,7 @@ impl App {
         &self.setup.keys
     }
 
-    /// Keeps the open text from scrolling past its end. Otherwise the next key up would seem to do nothing.
+    /// Keeps the open dialog from scrolling past its end. Otherwise the next press of Up would seem to do nothing.
     pub fn limit_scrolling(&mut self, last_top: usize) {
         if let Some(top) = self.dialog.as_mut().and_then(Dialog::top) {
             *top = (*top).min(last_top);
@@ -164,7 +164,7 @@ impl App {
         self.frozen.as_ref().map_or(now, |f| f.1)
     }
 
-    /// How far the frozen moment lies in the past.
+    /// Age of the moment that the frozen screen shows.
     pub fn frozen_for(&self, now: Now) -> Option<Duration> {
         self.frozen.as_ref().map(|f| now.mono.saturating_sub(f.1.mono))
     }
@@ -252,7 +252,7 @@ impl App {
         live.and_then(|q| q.server_time(now.mono)).unwrap_or_else(|| self.server_now(now))
     }
 
-    /// Findings that are true or whose alerts fire, the most serious first.
+    /// Findings that currently apply or whose alerts are firing, most serious first.
     pub fn problems(&self, now: Now) -> Vec<(&'static Finding, Judged)> {
         match (&self.world().link, self.finding_facts(now), self.queue()) {
             (LinkState::Up, Some(facts), Some(queue)) => headline::problems(facts, &queue.alerts),
@@ -286,7 +286,7 @@ impl App {
         self.connection_refusal().or_else(|| self.world.read_only_reason())
     }
 
-    /// Reason why nothing at all can be sent, if there is one. A server that accepts no writes still ends sessions.
+    /// Reason why no operation at all can be sent, if any. Sessions can still be ended on a read-only server.
     pub fn connection_refusal(&self) -> Option<String> {
         self.setup.read_only.clone().or_else(|| self.world.link_refusal())
     }
@@ -300,7 +300,7 @@ pub(super) fn notice(app: &mut App, text: impl Into<String>, now: Now) {
     app.notice = Some((text.into(), now.mono));
 }
 
-/// Shows a notice why `action`, a verb with its object, can't be done.
+/// Shows a notice that explains why `action` (a verb phrase, such as "start a worker") isn't possible.
 pub(super) fn refuse(app: &mut App, action: &str, why: &str, now: Now) {
     notice(app, refusal_text(action, why), now);
 }
@@ -320,7 +320,7 @@ pub(super) fn change_filter(app: &mut App, change: impl FnOnce(&mut String)) {
     arrange(app, list);
 }
 
-/// Checks the connection before a question to the server. If it's down, returns `None`, and a notice says why.
+/// Checks the connection before a request. If it's down, shows a notice with the reason and returns `None`.
 pub(super) fn ensure_connected(app: &mut App, now: Now) -> Option<()> {
     let Some(why) = app.world.link_refusal() else { return Some(()) };
     refuse(app, "read this", &why, now);

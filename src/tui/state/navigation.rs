@@ -13,7 +13,7 @@ use crate::model::{Intent, Now};
 pub(super) fn select_row(app: &mut App, list: List, row: usize, top: usize, now: Now) -> Option<Intent> {
     let selection = &app.table(list).selection;
     if list == app.list() && selection.key().is_some() && selection.row() == row {
-        // it must not become another row before the next key
+        // keep the cursor on this item, even if the list is reordered before the next key press
         app.table_mut(list).selection.hold();
         return open_selected(app, now);
     }
@@ -42,7 +42,7 @@ pub(super) fn next_list(app: &mut App) {
     };
 }
 
-/// Shows a screen. If the user hasn't moved its cursor, that's on the first row again, which is the most urgent one.
+/// Shows a screen. Unless the user has moved the cursor, it returns to the first row, which is the most urgent.
 pub(super) fn show_screen(app: &mut App, screen: Screen) {
     app.screen = screen;
     if screen == Screen::Jobs {
@@ -167,7 +167,7 @@ pub(super) fn toggle_freeze(app: &mut App, now: Now) {
     arrange_lists(app);
 }
 
-/// Up to this many queues, the key switches between them. For more, it opens a list.
+/// With up to this many queues, the next-queue key cycles through them. With more, it opens a list.
 pub(super) const FEW: usize = 2;
 
 pub(super) fn next_queue(app: &mut App, now: Now) {
@@ -190,7 +190,7 @@ pub(super) fn show_queue(app: &mut App, at: usize) {
     arrange_lists(app);
 }
 
-/// The screen of wake-ups shows the last seconds again in slow motion, or goes back to the present.
+/// Replays the last few seconds of the Wake-ups screen in slow motion, or returns to the present.
 pub(super) fn toggle_slow_motion(app: &mut App, now: Now) {
     app.slow = match app.slow {
         None => Some((now.mono, app.steps_until(now) - super::steps::REPLAYED)),

@@ -1,4 +1,4 @@
-//! The popup for everything that changes jobs or sessions. It shows what would happen, asks, and says how it ended.
+//! The popup for operations on jobs or sessions. It shows a preview, asks for confirmation, and reports the result.
 
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
@@ -27,7 +27,7 @@ pub struct Popup {
     pub typed: String,
     pub shows_sql: bool,
     pub phase: Phase,
-    /// How far a careful retry has come.
+    /// Progress text of a careful retry, which tries a few jobs before the rest.
     pub step: String,
 }
 
@@ -70,14 +70,14 @@ impl Popup {
         preview.typing.as_ref().is_none_or(|(_, text)| *text == self.typed).then_some(preview)
     }
 
-    /// The rest of a long name, once its beginning is typed. Numbers are short enough to type.
+    /// Tab completion for a partly typed confirmation text. Numbers aren't completed: they are short enough to type.
     pub fn completion(&self) -> Option<&str> {
         let (_, text) = self.preview.as_ref()?.typing.as_ref().filter(|_| self.phase == Phase::Asking)?;
         let rest = text.strip_prefix(&self.typed).filter(|_| !self.typed.is_empty())?;
         (!rest.is_empty() && Self::is_long(text)).then_some(rest)
     }
 
-    /// Whether Tab completes what a person types to confirm.
+    /// Whether Tab can complete this confirmation text.
     pub fn is_long(text: &str) -> bool {
         text.parse::<u64>().is_err()
     }
@@ -125,7 +125,7 @@ impl Popup {
         Outcome::Stay
     }
 
-    /// Handles the server's answer.
+    /// Handles the server's response.
     pub(super) fn answer(&mut self, event: &ActionEvent) {
         match (event, &mut self.phase) {
             (ActionEvent::Preview(preview), Phase::Loading) if preview.operation == self.operation => {

@@ -19,17 +19,17 @@ pub enum Item {
 pub enum Outcome {
     Stay,
     Close,
-    /// Close the dialog and handle the key as if there had been none.
+    /// Close the dialog and handle the key as if no dialog had been open.
     CloseAndHandle,
     /// Send this, unless changes aren't possible any more. The dialog stays open.
     Send(Intent),
     /// Close the dialog and send this, unless changes aren't possible any more.
     CloseAndSend(Intent),
-    /// Close the dialog and ask whether to do this to its job.
+    /// Close the job dialog and ask the user to confirm this action on the job.
     OnJob(JobAction),
     /// Close the dialog and run this.
     Run(Item),
-    /// Copy a text. The first part describes it for the notice.
+    /// Copy the second field to the clipboard. The first field describes it in the notice.
     Copy(&'static str, String),
 }
 

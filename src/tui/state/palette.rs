@@ -12,7 +12,7 @@ pub struct Entry {
     pub name: String,
     pub help: String,
     pub keys: String,
-    /// Reason why it can't be done now, if there is one.
+    /// Reason why the entry can't be run now, if any.
     pub refusal: Option<String>,
 }
 
@@ -147,7 +147,7 @@ impl Palette {
     fn search(&mut self) {
         let words: Vec<String> = self.typed.to_lowercase().split_whitespace().map(str::to_owned).collect();
         let whole = words.join(" ");
-        // ids have digits
+        // input that contains a digit may be a job id
         self.entries.retain(|e| !matches!(e.item, Item::Job(_)));
         let id = self.typed.trim().trim_start_matches("job ").trim_start();
         if id.contains(|c: char| c.is_ascii_digit()) && !id.contains(' ') {
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn every_action_and_every_theme_is_found_by_its_name() {
-        // the scopes that are not there on the first screen of a dashboard
+        // scopes whose actions this test doesn't expect on the first screen
         let elsewhere = [Scope::Replay, Scope::Types, Scope::Jobs, Scope::Sessions, Scope::WakeUps];
         let offered = |b: &&Binding| b.action != Action::Palette && !elsewhere.contains(&b.scope);
         for b in KEYS.iter().filter(offered) {

@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::{App, Msg, Setup, update};
 use crate::model::{Event, Now, Stamped};
 
-/// Position and speed of a replay, for the first line.
+/// Position and speed of a replay, for the status line.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Playing {
     pub at: Duration,
@@ -91,7 +91,7 @@ impl Playback {
         }
     }
 
-    /// Wall clock: that of the last event, plus the time since.
+    /// The wall-clock time of the last applied event, plus the time elapsed since.
     fn wall(&self) -> DateTime<Utc> {
         self.events.get(self.applied.saturating_sub(1)).map_or(DateTime::UNIX_EPOCH, |e| {
             e.wall + TimeDelta::from_std(self.at.saturating_sub(mono(e))).unwrap_or_default()

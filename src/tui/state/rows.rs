@@ -1,4 +1,4 @@
-//! Columns of each list, and the texts by which it's filtered.
+//! The columns of each list, and the text that its filter searches.
 
 use chrono::{DateTime, Utc};
 
@@ -98,7 +98,7 @@ impl Row for Lease {
     }
 }
 
-/// The first four are also on the overview.
+/// The overview shows only the first four columns.
 impl Row for WorkerLine {
     const COLUMNS: &'static [Column<Self>] = &[
         growing("worker", 13, 40, 0).by(|w| text(&w.name)),

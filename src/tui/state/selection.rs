@@ -21,7 +21,7 @@ pub struct Selection {
     key: Option<RowKey>,
     /// The user has moved the cursor. Until then, it stays on the first row.
     is_chosen: bool,
-    /// It stays on its item for now, because the user has opened or changed it.
+    /// The cursor stays on its item for now, because the user has opened or changed that item.
     held: bool,
     row: usize,
     top: usize,
@@ -39,7 +39,7 @@ impl Selection {
         self.key.is_some() && !self.present
     }
 
-    /// Row of the selected item, or its last row if it has left the list.
+    /// Row of the selected item, or its last known row if it has left the list.
     pub fn row(&self) -> usize {
         self.row
     }

@@ -16,9 +16,9 @@ pub struct SessionLine {
     pub held: Held,
     /// Depth in the tree. 0: doesn't wait for a listed session.
     pub depth: usize,
-    /// Number of listed sessions that wait for it, directly or through others.
+    /// Number of listed sessions that this entry blocks, directly or indirectly.
     pub behind: usize,
-    /// Has the oldest snapshot of the server, and old enough to keep many dead rows.
+    /// Whether this entry holds the oldest snapshot, and that snapshot is old enough for dead rows to pile up.
     pub is_oldest: bool,
 }
 
@@ -48,9 +48,9 @@ fn pin_key(p: &VacuumBlocker) -> RowKey {
 /// A snapshot older than this many transactions is marked, because dead rows pile up behind it.
 const OLD_XIDS: i64 = 10_000;
 
-/// Builds the default order: first what holds up others or due jobs, each with its waiters below it, then sessions that hold up
-/// notifications, the other sessions, and snapshots without a session. A session that waits for several others is listed below the
-/// first one.
+/// Builds the default order. Blockers of other sessions or of due jobs come first, each with its waiters below it. Next
+/// come sessions that hold up notifications, the remaining sessions, and snapshots without a session. A session with
+/// several blockers is listed below the first.
 fn build_tree(sessions: &[Session], pins: &[VacuumBlocker]) -> Vec<SessionLine> {
     let oldest = pins.iter().find(|p| p.xids.is_some_and(|n| n >= OLD_XIDS)).map(pin_key);
     let listed = |pid: i32| sessions.iter().position(|s| s.pid == pid);

@@ -22,7 +22,7 @@ pub struct Setup {
     pub target: String,
     /// Label that's always on the screen, such as `PROD`.
     pub label: Option<String>,
-    /// Colour of the first line: a name, `#rrggbb` or an index.
+    /// Colour of the status line: a name, `#rrggbb` or an index.
     pub bar: Option<String>,
     /// Faults that can be injected; empty outside the demo.
     pub faults: Vec<Fault>,
@@ -32,7 +32,7 @@ pub struct Setup {
     pub runs: Option<String>,
     /// Reason why pgwake itself refuses changes, such as `--read-only`.
     pub read_only: Option<String>,
-    /// Belongs to the user, so recordings leave it out.
+    /// Key bindings are personal, so recordings leave them out.
     #[serde(skip)]
     pub keys: Keymap,
     #[serde(skip)]

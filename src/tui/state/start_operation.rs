@@ -20,7 +20,7 @@ pub fn fits_selected(app: &App, action: JobAction) -> bool {
     }
 }
 
-/// Opens the popup and asks the server what would happen.
+/// Opens the popup and requests a preview.
 fn open(app: &mut App, operation: Operation) -> Option<Intent> {
     let intent = Intent::Preview(operation.clone());
     app.dialog = Some(Dialog::Operation(Box::new(Popup::new(operation, None))));
@@ -36,7 +36,7 @@ fn writable_queue(app: &mut App, action: &str, now: Now) -> Option<String> {
     app.queue().map(|q| q.name.clone())
 }
 
-/// Asks about one job. `state` is its last known state.
+/// Asks the user to confirm `action` on one job. `state` is the job's last known state.
 pub(super) fn on_job(
     app: &mut App,
     action: JobAction,
@@ -53,7 +53,7 @@ pub(super) fn on_job(
     open(app, Operation::Jobs { queue, action, which: Which::Job(id) })
 }
 
-/// Asks about the selected job, about all leases of the selected worker, or about all jobs that failed for one cause.
+/// Asks the user to confirm `action` on the selection: a job, a worker's leases, or all jobs that failed for one cause.
 pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
     let selection = &app.table(app.list()).selection;
     let id = selection.key().map(|key| key.id.clone());
@@ -67,7 +67,7 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
             let queue = writable_queue(app, action.word(), now)?;
             return open(app, Operation::Jobs { queue, action, which: Which::All(only) });
         }
-        // a few of them first
+        // retry a few jobs first, and the rest only if those succeed
         List::Causes if action == JobAction::Retry => {
             let queue = writable_queue(app, "retry", now)?;
             let only = JobMatch { cause: Some(id?), careful: true, ..JobMatch::default() };
@@ -95,7 +95,8 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
     }
 }
 
-/// Asks about all jobs that match the list on the screen: expired leases, or failed jobs of a type.
+/// Asks the user to confirm `action` on all jobs that match the current list: expired leases, or failed jobs of a type
+/// or cause.
 pub(super) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
     if app.list() == List::Causes && action == JobAction::Retry {
         return on_selected(app, action, now);
@@ -119,7 +120,7 @@ pub(super) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Inten
         let matches_error = |job: &&JobRow| {
             job.error.as_ref().is_some_and(|e| e.to_lowercase().contains(&filter.to_lowercase()))
         };
-        // The server searches only errors.
+        // The server matches the filter against the error text only.
         if !filter.is_empty() && !app.jobs().iter().all(matches_error) {
             notice(app, "clear the filter, or filter by a part of the error", now);
             return None;
@@ -168,7 +169,7 @@ pub(super) fn on_queue(app: &mut App, now: Now) -> Option<Intent> {
     open(app, Operation::Wake { queue })
 }
 
-/// Asks whether to end the selected session. The server decides whether this role may.
+/// Asks whether to end the selected session. The server checks the role's privileges.
 pub(super) fn on_session(app: &mut App, how: Ending, now: Now) {
     if let Some(why) = app.connection_refusal() {
         return refuse(app, how.word(), &why, now);
@@ -177,7 +178,7 @@ pub(super) fn on_session(app: &mut App, how: Ending, now: Now) {
         return notice(app, "no session is selected", now);
     };
     let Held::Session(session) = line.held.clone() else {
-        // It says how to end what has no session.
+        // There is no session to end here. The details dialog explains how to remove this VACUUM blocker.
         app.dialog = Some(Dialog::Session(Box::new(line)));
         return;
     };

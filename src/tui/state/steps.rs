@@ -1,4 +1,4 @@
-//! Single steps of workers and producers: the path of a job, and what each worker did at any moment.
+//! Individual steps of workers and producers: a job's path from commit to finish, and each worker's activity over time.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,33 +8,33 @@ use super::{App, Screen};
 use crate::model::{Moments, Now, ScanReason, Step, TimedStep, Wake, Who};
 use crate::text::{count, counted};
 
-/// Steps that are kept of each worker.
+/// Number of steps kept per worker.
 const KEEP: usize = 1000;
 const MOST_LANES: usize = 100;
 const KEEP_VALUES: usize = 500;
 /// Workers that hear a wake-up at about the same time share one line.
 const TOGETHER: TimeDelta = TimeDelta::milliseconds(400);
 
-/// The screen shows steps this much later than they happen, because reports of workers take up to a second. So it never
-/// has to correct itself.
+/// The screen shows steps with this delay, because worker reports take up to a second to arrive. That way it never has
+/// to correct what it has already shown.
 const DELAY: TimeDelta = TimeDelta::milliseconds(1200);
-/// Slow motion begins this long ago.
+/// How far back slow motion starts.
 pub(super) const REPLAYED: TimeDelta = TimeDelta::seconds(3);
 const SLOWER: u32 = 10;
-/// Another job is shown after this time, so that people can read.
+/// The screen moves on to another job at this interval, which leaves time to read.
 pub const JOB_EVERY: TimeDelta = TimeDelta::seconds(4);
 
-/// Activity of a worker during one column of its lane.
+/// A worker's activity during one column of its timeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cell {
-    /// Before its first known step.
+    /// Before the worker's first known step.
     Unknown,
     Asleep,
-    /// A wake-up arrived while it slept.
+    /// A wake-up arrived while the worker was asleep.
     Woken,
-    /// It waits a moment, so that one look serves several wake-ups.
+    /// The worker waits briefly, so that one scan covers several wake-ups.
     Joining,
-    /// It looked for jobs without a wake-up.
+    /// The worker started a fallback scan.
     Timer,
     Working,
     FoundNothing,
@@ -44,7 +44,7 @@ pub enum Cell {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Line {
-    /// Since the first line.
+    /// Time since the first line.
     pub after_ms: f64,
     pub who: String,
     pub step: Step,
@@ -65,7 +65,7 @@ impl Line {
 #[derive(Clone, Debug, Default)]
 pub struct Steps {
     lanes: BTreeMap<Who, VecDeque<TimedStep>>,
-    /// How long jobs waited for their claim, in milliseconds: found by a wake-up, and by the timer.
+    /// Milliseconds that jobs waited to be claimed. Index 0: found after a wake-up; 1: found by a fallback scan.
     waits: [VecDeque<f64>; 2],
 }
 
@@ -84,7 +84,7 @@ fn median(values: &VecDeque<f64>) -> Option<f64> {
 }
 
 impl Steps {
-    /// Adds wake-ups that arrived in this program.
+    /// Records wake-ups that the dashboard's own listener received.
     pub(super) fn add_heard(&mut self, at: DateTime<Utc>, wake: &Wake) {
         let lane = self.lanes.entry(Who::Dashboard).or_default();
         push(lane, TimedStep { at, step: Step::Heard(wake.count) });
@@ -115,7 +115,7 @@ impl Steps {
         }
     }
 
-    /// Median time in milliseconds from a job's due time to its claim: with a wake-up, and by the timer.
+    /// Median milliseconds from a job's due time to its claim: `[after a wake-up, by a fallback scan]`.
     pub fn median_waits(&self) -> [Option<f64>; 2] {
         self.waits.each_ref().map(median)
     }
@@ -137,7 +137,7 @@ impl Steps {
         })
     }
 
-    /// Jobs that producers committed in each column, or wake-ups that arrived here.
+    /// Count per column: jobs committed if `who` is the producer, or wake-ups received if it's the dashboard.
     pub fn counts(&self, who: &Who, edges: &[DateTime<Utc>]) -> Vec<u64> {
         let lane = self.lanes.get(who);
         let number = |moment: &TimedStep| match moment.step {
@@ -180,12 +180,12 @@ impl Steps {
             }
             cells.push(shown.unwrap_or(state));
         }
-        // The first edge is the beginning of the first column.
+        // The first edge only starts the first column, so drop the cell that ends there.
         cells.drain(..cells.len().min(1));
         cells
     }
 
-    /// The path of the newest finished job: its commit if it's known, who heard of it, the claim and the end.
+    /// The steps of the most recently finished job: its commit (if known), the wake-ups, the claim and the result.
     pub fn path(&self, until: DateTime<Utc>) -> Vec<Line> {
         let ends = self.lanes.iter().filter_map(|(who, lane)| {
             let done = lane
@@ -222,7 +222,7 @@ impl Steps {
 }
 
 impl App {
-    /// Until when the screen of wake-ups shows the path of a job.
+    /// Cutoff time for choosing the job that the Wake-ups screen shows. It advances in steps of `JOB_EVERY`.
     pub fn path_until(&self, now: Now) -> DateTime<Utc> {
         let newest = self.steps_until(now);
         newest - TimeDelta::milliseconds(newest.timestamp_millis().rem_euclid(JOB_EVERY.num_milliseconds()))
@@ -238,7 +238,7 @@ impl App {
         })
     }
 
-    /// The newest moment on the screen of wake-ups, by the server's clock.
+    /// The latest time that the Wake-ups screen shows, by the server's clock.
     pub fn steps_until(&self, now: Now) -> DateTime<Utc> {
         let live = self.server_now(now) - DELAY;
         self.slow.map_or(live, |(since, from)| {
@@ -257,7 +257,7 @@ impl App {
     }
 }
 
-/// Steps that are told as one.
+/// Steps that are merged into one line.
 struct Group<'a> {
     first: DateTime<Utc>,
     last: DateTime<Utc>,
@@ -295,7 +295,7 @@ impl Group<'_> {
         }
     }
 
-    /// Results are told when the last one is there.
+    /// The line's timestamp: the time of the last step for finished jobs, otherwise the time of the first.
     fn at(&self) -> DateTime<Utc> {
         if matches!(self.step, Step::Finished { .. }) { self.last } else { self.first }
     }
@@ -306,7 +306,7 @@ fn tell<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Line> 
     steps.sort_by_key(|(_, m)| m.at);
     let mut groups: Vec<Group<'_>> = Vec::new();
     for (who, moment) in steps {
-        // The look after a wake-up is told by what it finds.
+        // A scan after a wake-up gets no line of its own. Only its result is shown.
         if moment.step == Step::Looked(ScanReason::Notify) {
             continue;
         }
@@ -336,7 +336,7 @@ fn tell<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Line> 
     groups.into_iter().map(line).collect()
 }
 
-/// A step as the rest of a sentence that begins with who took it.
+/// Describes a step without its subject, such as `claims 3 jobs`. `is_one` selects the singular verb form.
 fn describe(step: &Step, is_one: bool) -> String {
     let s = if is_one { "s" } else { "" };
     match step {

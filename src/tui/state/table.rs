@@ -38,7 +38,7 @@ pub struct Column<R: 'static> {
     pub cells: usize,
     pub most: usize,
     pub right: bool,
-    /// The highest rank is hidden first when room is short; 0 is always visible.
+    /// When space is tight, the column with the highest rank is hidden first. Rank 0 is always visible.
     pub rank: u8,
     /// `None`: the list can't be sorted by this column.
     pub value: Option<fn(&R) -> Option<Value>>,
@@ -54,7 +54,7 @@ pub const fn growing<R>(head: &'static str, cells: usize, most: usize, rank: u8)
 }
 
 impl<R> Column<R> {
-    /// Lets people sort the list by this column.
+    /// Makes the column sortable by `value`.
     pub const fn by(self, value: fn(&R) -> Option<Value>) -> Self {
         Self { value: Some(value), ..self }
     }
@@ -76,7 +76,7 @@ pub struct Table {
     /// Index of a column. `None`: default order.
     pub sort: Option<usize>,
     pub reverse: bool,
-    /// Heads of the columns by which the list can be sorted.
+    /// The header of each column, or `None` if the list can't be sorted by that column.
     pub heads: Vec<Option<&'static str>>,
     /// Indexes of the visible rows, in their order on the screen.
     pub order: Vec<usize>,

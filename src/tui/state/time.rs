@@ -57,7 +57,7 @@ impl Past {
         self.samples.get(queue)
     }
 
-    /// Restores the data of the moment `at`, as far as it's kept. Log lines that later events were counted into keep
+    /// Restores the data as of `at`, as far as the history allows. Log lines that were merged with later events keep
     /// their newest text.
     fn world(&self, live: &World, at: Duration) -> World {
         let mut world = live.clone();

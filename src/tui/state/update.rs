@@ -45,7 +45,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         }
         Msg::Scroll(rows) => match &mut app.dialog {
             None => move_cursor(app, isize::from(rows)),
-            // texts scroll, but the wheel must not answer a question
+            // the wheel only scrolls text; it must never confirm a dialog
             Some(dialog) => {
                 if let Some(top) = dialog.top() {
                     *top = top.saturating_add_signed(rows.into());
@@ -66,7 +66,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
 fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
     let is_sample = matches!(event, Event::Sample(_));
     let mut ask = None;
-    // a new sample ends the silence, so there's nothing left to warn about
+    // no need to check for missing samples when a sample has just arrived
     let mut intents = if is_sample { Vec::new() } else { on_silence(app, now) };
     let world = &mut app.world;
     world.log.record(&event, now);
@@ -143,7 +143,7 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
 }
 
 impl App {
-    /// Takes over the data of another state. The current screen and selection stay.
+    /// Replaces the data with the data from `other`. Keeps the current screen and selection.
     pub(super) fn replace_data(&mut self, other: App) {
         self.world = other.world;
         self.notice = other.notice;
@@ -178,7 +178,7 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         let list = app.list();
         let table = app.table_mut(list);
         if table.selection.key().is_none() && !table.order.is_empty() {
-            // An action never hits the neighbour of what a person has chosen.
+            // The selected row is gone. Never apply the action to its neighbour instead.
             move_cursor(app, 0);
             notice(app, "the selected row is gone; the next one is selected now", now);
             return None;
@@ -295,7 +295,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::NextQueue => next_queue(app, now),
         Action::Theme => set_theme(app, app.theme.wrapping_add(1), now),
         Action::Palette => {
-            // a command chosen there is about the row that's selected now
+            // a command chosen in the palette applies to the row that's selected now
             let list = app.list();
             app.table_mut(list).selection.hold();
             app.dialog = Some(Dialog::Palette(Palette::new(app)));
@@ -309,7 +309,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::LessonAgain => return app.world.guide.as_ref()?.0.lesson.map(|l| Intent::Lesson(Some(l))),
         Action::PauseProducers => return Some(Intent::Fault(Fault::PauseProducers)),
         Action::Alerts => {
-            // The line at the top also counts the alerts of other queues.
+            // The status line counts the alerts of all queues, so the firing alert may be on another queue.
             let fires = |queue: &QueueState| !queue.alerts.firing().is_empty();
             let is_well = app.problems(now).is_empty() && !app.queue().is_some_and(fires);
             if let Some(at) = app.world().queues.iter().position(fires).filter(|_| is_well) {
@@ -339,7 +339,7 @@ fn follow_fault(app: &mut App, now: Now) {
 
 fn on_guide(app: &mut App, guide: Guide, now: Now) {
     match &mut app.world.guide {
-        // the same fault again ends it
+        // choosing an active fault again turns it off, so only the advice changes
         Some((old, _)) if old.lesson.is_none() && old.title == guide.title && !old.is_over() => {
             old.advice = guide.advice
         }
@@ -353,7 +353,7 @@ fn on_guide(app: &mut App, guide: Guide, now: Now) {
     }
 }
 
-/// Closes the box of a lesson or a fault. The producers go on after a lesson.
+/// Closes the panel that explains a lesson or fault. Closing a lesson resumes the producers.
 fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
     let (guide, _) = app.world.guide.as_ref()?;
     if guide.is_running() {
@@ -364,7 +364,7 @@ fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
     guide.lesson.map(|_| Intent::Lesson(None))
 }
 
-/// The alert to select first: one that fires, else one that's about to.
+/// The alert to select initially: the first firing alert, or else the first pending alert.
 fn first_alert(app: &App) -> usize {
     let states: Vec<Phase> =
         app.queue().map(|q| q.alerts.all().map(|(_, s)| s.phase).collect()).unwrap_or_default();

@@ -20,14 +20,15 @@ pub struct QueueState {
     pub name: String,
     /// The newest sample and when it arrived (monotonic).
     pub sample: Option<(Arc<Sample>, Duration)>,
-    /// The newest count by type and when it arrived (monotonic).
+    /// The newest job counts by type, and when they arrived (monotonic).
     pub backlog: Option<(Arc<Backlog>, Duration)>,
     pub series: Series,
     pub steps: Steps,
     pub alerts: QueueAlerts,
-    /// The longest time until a lease of each worker expired, in seconds. A full expiry bar stands for it.
+    /// For each worker, the longest remaining time seen on its next lease to expire, in seconds. The worker's expiry
+    /// bar uses this value as 100%.
     pub longest_leases: HashMap<String, f64>,
-    /// Wake-ups on its channel since the newest sample.
+    /// Wake-ups received on this queue's channels since the newest sample.
     pub(super) heard: u64,
 }
 
@@ -36,8 +37,8 @@ impl QueueState {
         Self { name: name.into(), ..Self::default() }
     }
 
-    /// Adds a sample that arrived at `at`, and returns the previous one. Its wake-ups are only known if pgwake has listened
-    /// since then.
+    /// Stores a sample that arrived at `at`, and returns the previous sample. The wake-up rate between the two samples
+    /// is recorded only if pgwake was listening for that whole interval.
     pub(super) fn add_sample(
         &mut self,
         sample: Arc<Sample>,
@@ -59,7 +60,7 @@ impl QueueState {
         before
     }
 
-    /// The data by which findings are judged. `None` before the first sample.
+    /// The input for evaluating findings. `None` before the first sample.
     pub fn facts<'a>(&'a self, setup: &'a Setup, mono: Duration) -> Option<Facts<'a>> {
         let (sample, arrived) = self.sample.as_ref()?;
         let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
@@ -68,13 +69,13 @@ impl QueueState {
         Some(Facts { age_s, heard: self.series.heard(mono), ..fresh })
     }
 
-    /// The server's clock. `None` before the first sample.
+    /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.
     pub fn server_time(&self, mono: Duration) -> Option<DateTime<Utc>> {
         let (sample, arrived) = self.sample.as_ref()?;
         Some(sample.taken_at + mono.saturating_sub(*arrived))
     }
 
-    /// Workers with leases: those with expired leases first, each group by name.
+    /// Workers that hold leases. Workers with expired leases come first, and each group is sorted by name.
     pub fn holders(&self) -> &[Holder] {
         self.sample.as_ref().and_then(|(s, _)| s.holders.value()).map_or(&[], Vec::as_slice)
     }
@@ -86,12 +87,12 @@ pub struct World {
     pub server: Option<Server>,
     pub link: LinkState,
     pub listen: ListenState,
-    /// Channels that pgwake listens on. Queues that were added since aren't among them.
+    /// Channels that pgwake listens on. Doesn't cover queues that were added after LISTEN started.
     pub(super) channels: Vec<String>,
     pub worker: Embedded,
     pub queues: Vec<QueueState>,
     pub log: Log,
-    /// The box of a lesson or a fault of the demo, and when it appeared (monotonic).
+    /// Demo only: the panel that explains the current lesson or injected fault, and when it opened (monotonic).
     pub guide: Option<(Guide, Duration)>,
 }
 

@@ -10,8 +10,8 @@ pub enum Colours {
     True,
 }
 
-/// `NO_COLOR` switches colours off. 24-bit colours need `COLORTERM` or a `-direct` terminal; every other terminal gets
-/// the fixed 256, which all of them understand.
+/// `NO_COLOR` switches colours off. 24-bit colours need `COLORTERM` or a `-direct` terminal. Otherwise pgwake uses the
+/// fixed 256-colour palette, which all terminals support.
 pub fn colours(variable: impl Fn(&str) -> Option<String>) -> Colours {
     if variable("NO_COLOR").is_some_and(|v| !v.is_empty()) {
         return Colours::None;

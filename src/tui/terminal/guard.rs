@@ -32,7 +32,7 @@ static MOUSE: AtomicBool = AtomicBool::new(false);
 /// Whether a panic has happened on any thread since [`watch_panics`].
 static PANICKED: AtomicBool = AtomicBool::new(false);
 
-/// Ends [`panicked`] after a panic.
+/// Wakes [`panicked`] after a panic.
 static PANIC: Notify = Notify::const_new();
 
 /// Locked while a frame is written, so that nobody restores the terminal in the middle of it.
@@ -73,7 +73,7 @@ impl Guard {
     }
 
     /// Switches to raw mode, the alternate screen and bracketed paste, and hides the cursor. Call [`watch_panics`]
-    /// before.
+    /// first.
     pub fn enter() -> Result<Self, TerminalError> {
         Self::check()?;
         enable_raw_mode()?;
@@ -134,8 +134,8 @@ impl Guard {
         self.write(Self::forget)
     }
 
-    /// Forgets what the terminal shows. `Terminal::clear` would ask for the cursor position and read the answer among
-    /// the keys.
+    /// Discards ratatui's copy of the screen. `Terminal::clear` would query the cursor position and read the response
+    /// from the same stream as key presses.
     fn forget(&mut self) -> io::Result<()> {
         let size = self.terminal.size()?;
         self.terminal.resize(size.into())
@@ -146,7 +146,6 @@ impl Guard {
         self.write(|g| execute!(g.terminal.backend_mut(), CopyToClipboard::to_clipboard_from(text)))
     }
 
-    /// Rings the terminal's bell.
     pub fn ring(&mut self) -> io::Result<()> {
         self.write(|g| execute!(g.terminal.backend_mut(), Print('\x07')))
     }
@@ -192,7 +191,7 @@ fn leave() {
 fn on_panic(info: &PanicHookInfo<'_>, report: &dyn Fn(&PanicHookInfo<'_>)) {
     PANICKED.store(true, Ordering::SeqCst);
     if ENTERED.load(Ordering::SeqCst) {
-        // Let a frame finish first. The time limit is for a panic while drawing, which holds the lock itself.
+        // Let the current frame finish. Time out in case this thread panicked while drawing and holds the lock itself.
         let until = Instant::now() + Duration::from_millis(100);
         let _writing = loop {
             match WRITING.try_lock() {
@@ -210,8 +209,8 @@ fn on_panic(info: &PanicHookInfo<'_>, report: &dyn Fn(&PanicHookInfo<'_>)) {
     PANIC.notify_one();
 }
 
-/// Makes every panic restore the terminal first and end [`panicked`]. Call it before starting threads. Further calls do
-/// nothing.
+/// Installs a panic hook that restores the terminal first and then wakes [`panicked`]. Call it before starting threads.
+/// Further calls do nothing.
 pub fn watch_panics() {
     HOOK.call_once(|| {
         let before = std::panic::take_hook();

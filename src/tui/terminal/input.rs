@@ -31,7 +31,7 @@ pub fn message(event: Event) -> Option<Msg> {
 fn key(code: KeyCode, modifiers: KeyModifiers) -> Option<Key> {
     Some(match code {
         KeyCode::Char(c) if modifiers.contains(KeyModifiers::CONTROL) => Key::Ctrl(c.to_ascii_lowercase()),
-        // Alt and a letter is another key
+        // Alt plus a letter must not act as the plain letter
         KeyCode::Char(_) if modifiers.intersects(KeyModifiers::ALT | KeyModifiers::META) => return None,
         // most terminals send an upper-case letter, some a lower-case one with Shift
         KeyCode::Char(c) if modifiers.contains(KeyModifiers::SHIFT) && c.is_ascii_lowercase() => {

@@ -1,11 +1,11 @@
-//! Decides when to draw: after a change, at most 20 times a second, otherwise once a second, or ten times while something
-//! moves.
+//! Decides when to draw. Changes are drawn at up to 20 frames a second. Without changes, the rate is 1 frame a second,
+//! or 10 during an animation.
 
 use std::time::Duration;
 
 const FRAME: Duration = Duration::from_millis(50);
 
-/// Ages on the screen must move even if nothing else changes.
+/// Ages on the screen must keep counting up even if nothing else changes.
 const TICK: Duration = Duration::from_secs(1);
 
 const MOVING: Duration = Duration::from_millis(100);

@@ -31,12 +31,12 @@ pub struct Themes {
 
 impl Themes {
     pub fn built_in() -> Self {
-        // a test makes sure that all of them can be read
+        // a test checks that every built-in theme parses
         let built_in = BUILT_IN.iter().filter_map(|text| File::read(text).ok()).collect();
         Self { built_in, own: Vec::new() }
     }
 
-    /// Adds a theme of the user's own. It replaces any other of the same name.
+    /// Adds a user-defined theme, replacing any theme with the same name.
     pub fn add(&mut self, text: &str) -> Result<(), ThemeError> {
         let file = File::read(text)?;
         let name = file.name.clone();
@@ -99,7 +99,7 @@ mod tests {
         assert_eq!(themes.names().take(3).collect::<Vec<_>>(), ["mine", "dark", "light"]);
         let dark = themes.get("dark").unwrap();
         assert_ne!(dark, Themes::built_in().get("dark").unwrap());
-        // themes that inherit from the replaced one change, too
+        // nord inherits from the replaced theme, but keeps its own green
         assert_eq!(
             themes.get("nord").unwrap().style(crate::tui::theme::Role::Ok).fg.unwrap().to_string(),
             "#A3BE8C"

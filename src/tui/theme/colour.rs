@@ -23,7 +23,7 @@ pub(in crate::tui) fn rgb(colour: Color) -> Option<(u8, u8, u8)> {
             let v = 8 + (i - 232) * 10;
             Some((v, v, v))
         }
-        // terminals choose the first 16 themselves; these are common values
+        // the first 16 colours depend on the terminal; these are common values
         Color::Black | Color::Indexed(0) => Some((0, 0, 0)),
         Color::Red | Color::Indexed(1) => Some((205, 0, 0)),
         Color::Green | Color::Indexed(2) => Some((0, 205, 0)),

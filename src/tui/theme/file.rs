@@ -46,7 +46,7 @@ impl File {
         ThemeError::Bad { name: clean(&self.name), text: clean(&text.into()) }
     }
 
-    /// Fills in everything it inherits. `find(wanted, by)` finds the theme that `by` inherits from.
+    /// Fills in everything that this theme inherits. `find(wanted, by)` looks up `wanted`, the parent of theme `by`.
     pub(super) fn merged<'a>(
         mut self,
         find: &impl Fn(&str, &str) -> Option<&'a Self>,

@@ -71,12 +71,12 @@ impl Theme {
         if filled && background.is_none() {
             return Err(file.bad("`filled` needs a `background`"));
         }
-        // then the top line stays without colour, too
+        // a theme without colours also disables the status line's colour
         let mono = styles.iter().all(|s| s.fg.is_none() && s.bg.is_none());
         Ok(Self { name: file.name.clone(), styles, background, filled, ascii: false, mono })
     }
 
-    /// Replaces colours by the bold, dim, underlined and reversed text of the theme `mono`.
+    /// Replaces colours with the `mono` theme's bold, dim, underlined and reversed text.
     pub fn without_colour(self) -> Result<Self, ThemeError> {
         Ok(Self { name: self.name, ascii: self.ascii, ..Self::load("mono")? })
     }
@@ -122,7 +122,7 @@ impl Theme {
         self.styles[role as usize]
     }
 
-    /// The style of the top line in the colour configured for the target; `None` keeps the usual one.
+    /// The status line's style in the colour configured for the target. `None` means the default style.
     pub fn bar(&self, colour: Option<&str>) -> Option<Style> {
         let bg = colour.and_then(|c| c.parse::<Color>().ok()).filter(|_| !self.mono)?;
         Some(Style::new().bg(bg).fg(readable_on(bg)))
@@ -162,11 +162,11 @@ mod tests {
         for theme in all() {
             let name = theme.name();
             let ground = theme.background.unwrap();
-            // a theme on the terminal's own background is read on what terminals usually have
+            // a theme that doesn't fill the background must also be readable on a typical terminal background
             let usual = if theme.is_dark() { Color::Rgb(0, 0, 0) } else { Color::Rgb(255, 255, 255) };
             let grounds = if theme.filled { vec![ground] } else { vec![ground, usual] };
             for role in Role::ALL {
-                // frames are not read
+                // borders aren't text
                 if matches!(role, Role::Border) {
                     continue;
                 }
@@ -176,13 +176,13 @@ mod tests {
                     let c = contrast(fg, style.bg.unwrap_or(*ground)).unwrap();
                     assert!(c >= 4.5, "{name}: {role:?} has a contrast of {c:.1}");
                 }
-                // a selected row keeps its own colours on the ground of the selection
+                // a selected row keeps its text colours on the selection's background
                 if let (None, Some(selected)) = (style.bg, theme.style(Role::Selection).bg) {
                     let c = contrast(fg, selected).unwrap();
                     assert!(c >= 4.5, "{name}: {role:?} has a contrast of {c:.1} when selected");
                 }
             }
-            // text without a colour has that of the terminal, which may not fit the ground of the selection
+            // plain text uses the terminal's foreground colour, which may be unreadable on the selection's background
             let selection = theme.style(Role::Selection);
             assert_eq!(selection.fg.is_some(), selection.bg.is_some(), "{name}");
         }

@@ -1,4 +1,4 @@
-//! The roles that a theme gives a style.
+//! The roles of screen elements. A theme assigns a style to each role.
 
 use serde::Deserialize;
 
@@ -15,7 +15,7 @@ text_enum! {
         Dim = "dim",
         Title = "title",
         Border = "border",
-        /// Frame of the list or dialog that takes the keys.
+        /// Frame of the list or dialog that has the keyboard focus.
         Focus = "focus",
         /// Highlighted, but not alarming.
         Accent = "accent",

@@ -9,7 +9,7 @@ use crate::text::{ago, fit, hang, width};
 use crate::tui::paint::{Piece, level_symbol};
 use crate::tui::{Role, Ui};
 
-/// All alerts with state and figure. The one at `at` is selected.
+/// Lists all alerts with their state and figure. `at` is the index of the selected alert.
 pub(super) fn list(ui: Ui<'_>, at: usize, cells: usize, room: usize) -> Rows {
     let Some(queue) = ui.app.queue() else {
         return vec![vec![ui.piece("no data yet", Role::Dim)]];
@@ -137,7 +137,7 @@ fn state_row(ui: Ui<'_>, alert: &Finding, judged: Option<&Judged>) -> Vec<Piece>
     vec![ui.piece(format!("{queue}{} · ", alert.name), Role::Dim), ui.piece(text, role)]
 }
 
-/// Adds wrapped text behind `mark`. Code between backticks has the colour of keys.
+/// Adds wrapped text after `mark`. Code between backticks is styled like key names.
 fn push_markdown(ui: Ui<'_>, rows: &mut Rows, mark: &str, text: &str, cells: usize) {
     let mut is_code = false;
     for line in hang(mark, text, cells).lines() {

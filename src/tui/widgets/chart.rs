@@ -20,7 +20,7 @@ fn round_up(v: f64) -> f64 {
     [1.0, 2.0, 3.0, 4.0, 6.0, 8.0, 10.0].into_iter().map(|m| m * power).find(|n| *n >= v).unwrap_or(v)
 }
 
-/// The end of the scale. Rare peaks may lie above it, so that they don't flatten all other values. The newest never does.
+/// The axis maximum. Rare peaks may exceed it, so that they don't flatten the rest. The newest value always fits.
 pub(in crate::tui) fn scale(columns: &[Option<f64>]) -> f64 {
     let mut known: Vec<f64> = columns.iter().flatten().copied().collect();
     let Some(newest) = known.last().copied() else { return 1.0 };
@@ -30,8 +30,8 @@ pub(in crate::tui) fn scale(columns: &[Option<f64>]) -> f64 {
     round_up(if usual > 0.0 && most > 2.0 * usual { usual } else { most })
 }
 
-/// One filled column for each value, with the end of the scale at the left and `name` below it. A column above the scale
-/// ends with a mark. A gap is empty, and a zero isn't.
+/// Draws one bar per value. The axis on the left shows `top` at the top and `name` at the bottom. A bar that exceeds
+/// `top` ends in a marker. A missing value is left blank, while zero gets a minimal bar.
 pub(in crate::tui) fn draw_columns(
     ui: Ui<'_>,
     buf: &mut Buffer,
@@ -48,7 +48,7 @@ pub(in crate::tui) fn draw_columns(
         paint::draw_text(buf, area.x, y, SCALE, &text, ui.style(Role::Dim));
     }
     let plot = Rect { x: area.x + SCALE, width: area.width - SCALE, ..area };
-    // an eighth of a cell
+    // the smallest bar is an eighth of a cell
     let (least, most) = (1_000, u64::from(area.height) * 8_000);
     let bar = |(value, role): &(Option<f64>, Role)| {
         let ticks = value.map(|v| ((v / top * most as f64) as u64).clamp(least, most));
@@ -66,7 +66,7 @@ pub(in crate::tui) fn draw_columns(
 
 const BLOCKS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
 
-/// One character per column, empty where a value is missing. `full` is above zero, and no value is above it.
+/// One character per column, blank for a missing value. `full` must be positive and at least the largest value.
 pub(in crate::tui) fn spark(columns: &[Option<f64>], full: f64) -> String {
     let block = |v: &f64| BLOCKS[((v / full * 6.0).round() as usize).min(6)];
     columns.iter().map(|v| v.as_ref().map_or(" ", block)).collect()

@@ -109,9 +109,9 @@ pub(super) fn job(ui: Ui<'_>, view: &JobView, cells: usize, room: usize) -> Rows
     scroll(ui, rows, view.top, room, last)
 }
 
-/// Why it doesn't run, then what happened to it.
+/// Adds rows that explain why the job isn't running, followed by its history.
 fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: &JobFacts, cells: usize) {
-    // The job is read now, from its own queue.
+    // Job details are always live, so use live data from the job's own queue, even if the screen is frozen.
     let queue = ui.app.live().queue(&view.queue);
     let facts = queue.and_then(|queue| queue.facts(ui.app.setup(), ui.now.mono));
     let why = facts.map(|facts| explain(f, facts).text).unwrap_or_default();

@@ -75,7 +75,7 @@ fn menu_rows(ui: Ui<'_>, list: &[Choice], at: usize, cells: usize, room: usize) 
         ]);
     }
     rows.push(Vec::new());
-    // as wide as the widest, so that the frame doesn't jump
+    // pad to the widest description, so that the frame doesn't jump
     let expect = |c: &Choice| match c.intent {
         // a lesson says what to expect in its title
         Intent::Lesson(_) => format!("pgwake demo --lesson {}", c.expect),

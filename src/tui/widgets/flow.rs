@@ -1,4 +1,4 @@
-//! The last minutes as charts: waiting jobs, and jobs per second.
+//! Charts of the last few minutes: waiting jobs, and jobs per second.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use crate::text::{age, count, rate};
 use crate::tui::paint::{self, Piece};
 use crate::tui::{Role, Ui};
 
-/// Seconds. The charts cover the shortest of these spans that contains the whole history, or the last one. So they aren't empty in the
-/// first minutes.
+/// Time spans in seconds. Charts use the shortest span that covers the whole history, or else the longest span. That
+/// keeps them from being mostly empty in the first minutes.
 const SPANS: [u64; 4] = [30, 60, 120, 300];
 
-/// So many waiting jobs fill a chart at least, because a few at a time are normal.
+/// The axis for waiting jobs goes up to at least this value, because a few waiting jobs are normal.
 const FEW: f64 = 20.0;
 
 fn span(ui: Ui<'_>) -> Duration {
@@ -25,7 +25,7 @@ fn span(ui: Ui<'_>) -> Duration {
     Duration::from_secs(SPANS.into_iter().find(|span| *span >= length).unwrap_or(SPANS[SPANS.len() - 1]))
 }
 
-/// A panel with the beginning of its charts in the lower edge.
+/// Draws a panel with the charts' start time on its bottom border.
 fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, title: &[Piece]) -> Rect {
     let inner = paint::draw_padded_panel(ui, buf, area, title, Role::Border);
     let since = format!(" since {} ", ui.app.clock(ui.app.shown_now(ui.now).wall - span(ui)));

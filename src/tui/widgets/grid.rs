@@ -1,6 +1,6 @@
-//! A list with columns, a cursor and a scroll position. Column widths depend only on the width of the terminal, so
-//! they never jump. The table of ratatui can't leave out the least useful columns in a narrow terminal, cut a text in
-//! its middle, or mark the place of a row that has gone.
+//! A list with columns, a cursor and a scroll position. Column widths depend only on the terminal's width, so they
+//! never jump. ratatui's `Table` isn't used because it can't drop the least useful columns in a narrow terminal,
+//! shorten text in the middle, or mark where a removed row was.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -54,7 +54,7 @@ pub(in crate::tui) struct Grid<'a, R: 'static> {
 }
 
 impl<R: Row> Grid<'_, R> {
-    /// Draws the heads and the visible rows. `cells` makes the cells of a row for the given widths.
+    /// Draws the headers and the visible rows. `cells` builds a row's cells for the given column widths.
     pub(in crate::tui) fn draw(
         self,
         ui: Ui<'_>,
@@ -88,7 +88,7 @@ impl<R: Row> Grid<'_, R> {
         if len > rows {
             let bar = Scrollbar::new(ScrollbarOrientation::VerticalRight).symbols(SCROLLBAR);
             let mut at = ScrollbarState::new(len - rows + 1).position(top).viewport_content_length(rows);
-            // on the frame, beyond the empty column
+            // draw the scrollbar on the frame, past the padding
             bar.style(ui.style(Role::Dim)).render(Rect { width: area.width + 2, ..area }, buf, &mut at);
         }
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
@@ -164,7 +164,7 @@ pub(in crate::tui) fn filter_title(ui: Ui<'_>, list: List) -> Vec<Piece> {
     ]
 }
 
-/// A cell of text, cut in its middle.
+/// A text cell. Text that's too long is shortened in the middle.
 pub(in crate::tui) fn text_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {
     vec![ui.piece(crate::text::fit_middle(text, cells), role)]
 }

@@ -1,4 +1,4 @@
-//! The box that says what to expect of a lesson or a fault of the demo. It stays until it's closed.
+//! The demo panel that explains what to expect from a lesson or an injected fault. It stays until the user closes it.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -9,7 +9,7 @@ use crate::model::{Expected, Guide};
 use crate::tui::paint;
 use crate::tui::{Role, Ui};
 
-/// Draws the box at the bottom of `area`, and returns the area above it.
+/// Draws the panel at the bottom of `area`, and returns the area above it.
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let Some((guide, _)) = &ui.app.world().guide else { return area };
     let cells = usize::from(area.width.saturating_sub(4));

@@ -11,8 +11,8 @@ use crate::tui::{Role, Ui};
 /// Width of the bar, without the time left.
 const BAR: usize = EXPIRY - 8;
 
-/// A bar that drains until a lease of `worker` expires, then for how long it has been expired. Old leases give no
-/// verdict, because they may have been renewed since.
+/// A bar that drains until `worker`'s lease expires. After that, shows the time since expiry. If the data is stale, the
+/// lease isn't marked as expired, because it may have been renewed.
 pub(in crate::tui) fn expiry_bar(
     ui: Ui<'_>,
     worker: &str,
@@ -42,7 +42,7 @@ pub(in crate::tui) fn expiry_bar(
     ]
 }
 
-/// `● alive`, or `✖ 2m ago` after its last report. Other libraries' workers don't report.
+/// `● alive`, or `✖ 2m ago` with the age of a dead worker's last report. Other libraries' workers don't report.
 pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
     let Some(row) = &line.row else {
         return ui.piece("○ no reports", Role::Dim);

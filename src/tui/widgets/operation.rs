@@ -7,7 +7,7 @@ use crate::text::{count, counted};
 use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
 
-/// At most `room` rows. If that is short, the facts or the statement are cut, but never the question.
+/// The popup's rows. To fit into `room`, the facts or the SQL are truncated, but never the confirmation prompt.
 pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows {
     let mut rows = Rows::new();
     let mut question: Rows = vec![Vec::new()];

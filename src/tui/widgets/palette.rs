@@ -40,7 +40,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, palette: &Palette) 
     if found == 0 {
         rows.push(vec![ui.piece("no command has that name, and an id has digits", Role::Dim)]);
     }
-    // so does a constant number of rows
+    // a constant number of rows keeps the frame from jumping while you type
     while rows.len() < room + 2 {
         rows.push(Vec::new());
     }

@@ -11,9 +11,9 @@ pub(in crate::tui) fn whole_seconds(seconds: f64) -> String {
 }
 
 pub(in crate::tui) struct ReadingText {
-    /// The value with the mark of its quality, or `—`.
+    /// The value with its quality marker (`≥`, `~`), or `—`.
     pub value: String,
-    /// Why it is old or missing: `no privilege`, `14s old, timed out`.
+    /// Why the value is stale or missing: `no privilege`, `14s old, timed out`.
     pub note: Option<String>,
     pub role: Role,
 }
@@ -42,7 +42,7 @@ pub(in crate::tui) fn format_reading<T>(
     }
 }
 
-/// A count; a round cap reads as `10k`.
+/// Returns a formatter for counts. A count that stopped at a round limit is abbreviated, as in `10k`.
 pub(in crate::tui) fn format_count(reading: &Reading<u64>) -> impl Fn(&u64) -> String {
     let capped = reading.quality() == Quality::AtLeast;
     move |n| if capped { format_cap(*n) } else { count(*n) }
@@ -63,7 +63,7 @@ pub(in crate::tui) fn title_note<T>(ui: Ui<'_>, reading: &Reading<T>) -> Option<
     Some(ui.piece(format!(" · {note}"), Role::Warn))
 }
 
-/// The text of an empty list: `none` if that is known, else why it isn't.
+/// Placeholder for a list without rows: `none` if the list is known to be empty, otherwise why the data is missing.
 pub(in crate::tui) fn empty_list<T>(reading: Option<&Reading<T>>, none: &str) -> (String, Role) {
     match reading.map(|r| (r.value(), r.trouble())) {
         None => ("no data yet".to_owned(), Role::Unknown),
@@ -72,12 +72,12 @@ pub(in crate::tui) fn empty_list<T>(reading: Option<&Reading<T>>, none: &str) ->
     }
 }
 
-/// Whether a part of the sample is old, by itself or with the whole sample.
+/// Whether the reading that `part` selects is stale, or the whole sample is.
 pub(in crate::tui) fn is_old<T>(ui: Ui<'_>, part: impl Fn(&Sample) -> &Reading<T>) -> bool {
     ui.app.is_stale(ui.now) || ui.app.sample().is_some_and(|s| !part(s).is_current())
 }
 
-/// The role of a list's rows, which is dim while they are old.
+/// The theme role for a list's rows: dim while the data is stale.
 pub(in crate::tui) fn row_role<T>(ui: Ui<'_>, part: impl Fn(&Sample) -> &Reading<T>) -> Role {
     if is_old(ui, part) { Role::Dim } else { Role::Text }
 }

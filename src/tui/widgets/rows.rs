@@ -17,7 +17,7 @@ pub(in crate::tui) fn key_hints(ui: Ui<'_>, list: &[(&str, &str)]) -> Vec<Piece>
         .collect()
 }
 
-/// Cells for the name of a field.
+/// Width of a field's label, in cells.
 const NAME: usize = 11;
 
 pub(super) fn field(ui: Ui<'_>, name: &str, value: Vec<Piece>) -> Vec<Piece> {
@@ -46,8 +46,8 @@ pub(in crate::tui) fn push_wrapped(ui: Ui<'_>, rows: &mut Rows, text: &str, role
     rows.extend(paint::wrap(text, cells).into_iter().map(|l| vec![ui.piece(l, role)]));
 }
 
-/// The rows from `top` on that fit into `room`, with `keys` below. Hidden rows count for the width, too, so that the popup
-/// doesn't jump while you scroll.
+/// The rows that fit into `room`, starting at `top`, with `keys` below. Hidden rows also count towards the width, so
+/// that the popup doesn't jump while you scroll.
 pub(super) fn scroll(ui: Ui<'_>, rows: Rows, top: usize, room: usize, mut keys: Vec<Piece>) -> Rows {
     let room = room.saturating_sub(2).max(1);
     let last = rows.len().saturating_sub(room);
@@ -64,12 +64,12 @@ pub(super) fn plain_text(ui: Ui<'_>, text: impl Into<String>) -> Vec<Piece> {
     vec![ui.piece(text, Role::Text)]
 }
 
-/// `text`, short enough for the value of a field in a popup of `cells`.
+/// Shortens `text` to fit as a field value in a popup that is `cells` wide.
 pub(super) fn field_text(ui: Ui<'_>, text: &str, cells: usize) -> Vec<Piece> {
     plain_text(ui, shorten(text, cells.saturating_sub(NAME + 1)))
 }
 
-/// A note in details that outlive their row in the list.
+/// The note that a details popup shows once its row has left the list.
 pub(super) fn no_longer_listed(ui: Ui<'_>) -> Vec<Piece> {
     field(ui, "", vec![ui.piece("no longer in the list", Role::Warn)])
 }

@@ -26,7 +26,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         known.map(|(figure, findings)| (level(ui, figure, findings), figure)).collect();
     vitals.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let mut pieces = Vec::new();
-    // without limits, then with one word for each, if room is short
+    // if the line doesn't fit, drop the limits, then shorten each name to one word
     for (has_limits, words) in [(true, usize::MAX), (false, usize::MAX), (false, 1)] {
         pieces = vitals.iter().flat_map(|(level, v)| describe(ui, *level, v, has_limits, words)).collect();
         if pieces_width(&pieces) <= usize::from(area.width) + 2 {
@@ -61,7 +61,8 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
     ]
 }
 
-/// `pgwake check` has no limit for the success of claims: its finding tolerates failures that harm nobody.
+/// The figure's warning limit. `pgwake check` has none for the claim success rate, whose finding tolerates harmless
+/// failures, so that figure uses the configured threshold.
 fn limit(figure: &Figure, thresholds: &Thresholds) -> Range {
     let (warning, _) = (figure.limits)(thresholds);
     warning.unwrap_or_else(|| Range::at_least(thresholds.claim_success * 100.0))
@@ -74,7 +75,7 @@ fn level(ui: Ui<'_>, figure: &Figure, findings: &[&str]) -> Level {
     let Some(value) = (figure.read)(facts.sample).current().copied() else { return Level::Unknown };
     let findings = findings.iter().filter_map(|name| find(name));
     let bad = findings.filter(|(_, finding)| finding.judge(facts).verdict == Verdict::Bad);
-    // A finding may tolerate a value while it harms nobody, but the value still doesn't meet the limit beside it.
+    // A finding may tolerate a harmless value. Still warn if the value violates the limit shown next to it.
     let is_met = value.is_none_or(|value| !limit(figure, facts.limits).alerts(value));
     bad.map(|(_, finding)| finding.level).max().unwrap_or(if is_met { Level::Ok } else { Level::Warn })
 }
