@@ -14,14 +14,16 @@ use pgwake::sampler::{Sampler, Setup, SlowSampler};
 async fn where_every_figure_of_three_queues_times_out_each_says_so_and_the_session_is_kept() {
     let db = migrated().await;
     let client = db.connect().await;
-    run(&client, "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 20)").await;
+    run(&client, "insert into pgwake.jobs (job_type, run_at) values ('t', now() - interval '1 hour')")
+        .await;
     let mut profiles = Vec::new();
     for n in 1..=3 {
+        // The subquery sleeps even if no row is read. After a timeout, the next pass skips older jobs.
         let view = format!("slow_{n}");
         run(
             &client,
             &format!(
-                "create view public.{view} as select * from pgwake.jobs where pg_sleep(1) is not null"
+                "create view public.{view} as select * from pgwake.jobs where (select pg_sleep(1)) is not null"
             ),
         )
         .await;
