@@ -191,7 +191,7 @@ async fn a_foreign_listener_has_a_long_transaction() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
     client.batch_execute("listen pgwake_work; begin; select 1").await.unwrap();
-    queue.names("listener-transaction", 10 * SECOND, WARNING).await;
+    queue.names("listener-transaction", 7 * SECOND, WARNING).await;
 }
 
 /// Its last statement isn't LISTEN, so it's only a long transaction that may be a listener.
@@ -370,7 +370,7 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
 async fn the_demos_listener_has_a_long_transaction() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::HoldQueue).await.unwrap();
-    queue.names("listener-transaction", 10 * SECOND, WARNING).await;
+    queue.names("listener-transaction", 7 * SECOND, WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
