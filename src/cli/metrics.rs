@@ -28,7 +28,7 @@ pub struct MetricsArgs {
     #[arg(long, alias = "listen", value_name = "ADDRESS:PORT", default_value = "127.0.0.1:9188")]
     pub address: SocketAddr,
     /// Host name that clients may use, as in http://NAME:9188/metrics. Repeatable. `localhost`, the loopback address and
-    /// the one of --address always work. Requests for other names are refused, so that no web page can read the
+    /// the address given with --address always work. Requests for other names are refused, so that no web page can read the
     /// metrics through a browser.
     #[arg(long, value_name = "NAME")]
     pub allow_host: Vec<String>,

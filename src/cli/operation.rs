@@ -133,7 +133,7 @@ pub(super) async fn pause(connect: &Connect, on: bool, args: PauseArgs) -> Outco
     .await
 }
 
-const CHOOSE: &str = "choose one with --queue (that of a library with --profile)";
+const CHOOSE: &str = "choose one with --queue, or with --profile for a library's queue";
 
 /// Runs the operations on the queue that contains `jobs` (ids or types), or on each queue in turn if `jobs` is empty.
 async fn run_each(

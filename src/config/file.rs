@@ -91,7 +91,7 @@ impl Settings {
 /// There are no targets by default, so the example shows one as a comment.
 const TARGETS: &str = r##"
 # Databases by name: `pgwake @production`. Use a connection string (conninfo), or its parts, such as host, port, user,
-# dbname and sslmode. If a password is in it, only you may be able to read this file.
+# dbname and sslmode. If this file contains a password, it must be readable only by you.
 # [targets.production]
 # host = "db-1.example"
 # dbname = "orders"

@@ -324,7 +324,7 @@ pub const KEYS: &[Binding] = &[
         Scope::Demo,
         &[Key::Char('P')],
         HELP_ONLY,
-        "pause the producers, or let them go on (demo only)",
+        "pause or resume the producers (demo only)",
     ),
     everywhere(Action::NextQueue, &[Key::Char('p')], ("next queue", 6), "switch to another queue"),
     everywhere(

@@ -131,7 +131,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("sampling", "cap", "Stop counting here, and show \"at least\".", sampling.cap, count, show),
     row!("sampling", "leases", "List at most this many leases.", sampling.leases, count, show),
     row!("sampling", "probe_timeout", "Cancel a query that takes longer.", sampling.probe_timeout, |v| time(v, "10ms", "500ms"), show_time),
-    row!("sampling", "slow", "Pause between two looks at what costs more: why jobs failed, sizes of tables.", sampling.slow_interval, interval, show_time),
+    row!("sampling", "slow", "Interval between the expensive queries: why jobs failed, sizes of tables.", sampling.slow_interval, interval, show_time),
     row!("sampling", "by_type", "For the backlog by type, read at most this many jobs of each state.", sampling.by_type, count, show),
     row!("sampling", "budget", "Share of the time that sampling may take. Above it, the interval gets longer.", sampling.budget, share, show),
     row!("worker", "command", "Program and arguments to run for each job, without a shell, as in [\"./job\", \"--flag\"].", handling.command, command, show),

@@ -21,7 +21,7 @@ impl Demo {
         let was_in_lesson = self.end_lesson().await.unwrap_or(true);
         match fault {
             Fault::PauseProducers if was_in_lesson => {
-                Ok("the lesson is over, and the producers go on".to_owned())
+                Ok("the lesson is over, and the producers have resumed".to_owned())
             }
             Fault::KillListener => {
                 let session = self.session(Purpose::Command).await?;
@@ -43,7 +43,7 @@ impl Demo {
             Fault::PauseProducers => {
                 let paused = !self.controls.is_paused();
                 self.controls.set_paused(paused);
-                let text = if paused { "the producers are paused" } else { "the producers go on" };
+                let text = if paused { "the producers are paused" } else { "producers resumed" };
                 Ok(text.to_owned())
             }
             Fault::Burst => {

@@ -10,7 +10,7 @@ use super::workers::Workers;
 use super::{Demo, DemoError};
 use crate::model::{Event, Expected, Guide, Lesson, Moments, ScanReason, Step, TimedStep, Who};
 use crate::postgres::{Purpose, Session};
-use crate::queue::{self, MomentReader};
+use crate::queue::{self, StepReader};
 
 /// Number of workers in a lesson. The crashing worker doesn't take part.
 const WORKERS: usize = 3;
@@ -63,7 +63,7 @@ struct Stage<'a> {
     demo: &'a Demo,
     /// Workers report their steps as long as this session is open.
     session: Session,
-    reader: MomentReader,
+    reader: StepReader,
     steps: Vec<Moments>,
     guide: Guide,
     /// Time of the lesson's last action. Worker steps before that time are ignored.
@@ -102,7 +102,7 @@ impl Demo {
         queue::postpone_jobs(&self.session(Purpose::Command).await?, false).await?;
         let session = self.session(Purpose::Command).await?;
         queue::watch_workers(&session).await?;
-        let (reader, acted) = (MomentReader::default(), (Instant::now(), Utc::now()));
+        let (reader, acted) = (StepReader::default(), (Instant::now(), Utc::now()));
         let mut stage = Stage { demo: self, session, reader, steps: Vec::new(), guide, acted };
         if lesson != Lesson::NobodyListens {
             stage.start_workers(lesson).await;

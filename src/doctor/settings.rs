@@ -51,7 +51,7 @@ fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<C
             ("disconnects listeners of other programs that get no wake-up for that long", in_scope("0"))
         }
         "statement_timeout" | "transaction_timeout" if ms.is_some_and(|ms| ms < 5_000.0) => {
-            ("can cancel claims and finished jobs while the server is busy", in_scope("'15s'"))
+            ("can cancel statements that claim or finish jobs while the server is busy", in_scope("'15s'"))
         }
         "lock_timeout" if ms.is_some_and(|ms| ms < 100.0) => {
             ("statements of workers fail instead of waiting a moment for a lock", in_scope("'5s'"))

@@ -26,7 +26,7 @@ text_enum! {
         MuteWakeups = "mute the wake-ups (again: unmute)",
         /// Identical notifications in one transaction arrive as one.
         Burst = "add 1000 jobs and wake-ups in one commit",
-        PauseProducers = "pause the producers (again: let them go on)",
+        PauseProducers = "pause the producers (again: resume)",
         CrashWorker = "crash a worker that holds leases",
         /// The worker starts again afterwards.
         StopWorker = "stop a worker gracefully (SIGTERM)",
@@ -71,7 +71,7 @@ impl Fault {
             Self::StopWorker => "it finishes its running jobs and leaves no lease",
             Self::KillWorkers => "leases expire; R releases them, w starts a worker here",
             Self::CrashPublisher => "p shows the outbox: its leases expire, the messages go out again",
-            Self::Poison => "five attempts with longer and longer pauses, then it's failed",
+            Self::Poison => "five attempts with growing delays, then the job has failed",
             Self::RestartFast => "all sessions end with 57P01, then they reconnect and scan",
             Self::RestartImmediate => "all sessions break; after recovery they reconnect and scan",
         }

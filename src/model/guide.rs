@@ -42,7 +42,7 @@ impl Lesson {
             }
             Self::Folding => "A wake-up only means: look at the table. Never count wake-ups to count jobs.",
             Self::Broadcast => {
-                "With SKIP LOCKED, a worker skips jobs that another one is taking. To wake up and find nothing is normal."
+                "With SKIP LOCKED, a worker skips jobs that another one is taking. It's normal to wake up and find nothing."
             }
             Self::NobodyListens => {
                 "PostgreSQL keeps no wake-up for later. So a worker runs LISTEN, and then looks at the table for jobs from before."
@@ -51,7 +51,7 @@ impl Lesson {
                 "A session that listens must not keep a transaction open: it hears nothing, and the server's queue fills."
             }
             Self::WakeUpsLost => {
-                "The table is the truth, and wake-ups only make it fast. So workers also look without one."
+                "The table is the truth, and wake-ups only make it fast. So workers also scan on a timer."
             }
         }
     }

@@ -27,7 +27,7 @@ const NO_GSS: &str = "no effect: pgwake does not speak GSSAPI";
 const NO_OAUTH: Treatment =
     Only(&[], "pgwake does not speak OAuth; use a password or a client certificate");
 const NO_KEYS: Treatment =
-    Only(&[], "pgwake takes the password itself: use password, PGPASSWORD or a password file");
+    Only(&[], "pgwake needs the plain password: use password, PGPASSWORD or a password file");
 const LOST: &str = "no effect: pgwake always notices a lost connection within a minute";
 const PROTOCOL: &str = "pgwake speaks version 3.0 of the protocol; leave it out";
 
@@ -68,7 +68,7 @@ pub const KEYWORDS: &[Keyword] = &[
     k(
         "gssencmode",
         Some("PGGSSENCMODE"),
-        Only(&["disable", "prefer"], "pgwake does not speak GSSAPI; use prefer, and TLS by sslmode"),
+        Only(&["disable", "prefer"], "pgwake does not speak GSSAPI; use prefer, and sslmode for TLS"),
     ),
     k("sslmode", Some("PGSSLMODE"), Honoured),
     k("requiressl", Some("PGREQUIRESSL"), Only(&[], "it's an old form of sslmode; use sslmode=require")),

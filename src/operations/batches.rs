@@ -112,7 +112,7 @@ impl Tally {
         }
         if let Some(e) = &self.trouble {
             let what = if e.is_session_lost() {
-                "the next batch may have been done, too"
+                "one more batch may have been committed"
             } else {
                 "then it failed"
             };

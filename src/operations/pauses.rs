@@ -31,7 +31,7 @@ impl Operator {
             job_type => format!("jobs of type {} in queue {}", clean(job_type), clean(name)),
         };
         let effect = match on {
-            true => "Workers stop claiming them within seconds. Running jobs go on, and new ones wait.",
+            true => "Workers stop claiming them within seconds. Running jobs continue, and new ones wait.",
             false => "Workers claim them again within seconds.",
         };
         let operation = Operation::Pause { queue: name.to_owned(), job_type: job_type.to_owned(), on };

@@ -69,7 +69,7 @@ pub(super) async fn describe_difference(listen: &Session, work: &Session) -> Res
         return Ok(Some(format!("database {listen}, but the queue is in {work}")));
     }
     let same = listen.system == work.system && (listen.started == work.started || work.is_standby);
-    Ok((!same).then(|| "another server than the queue is on".to_owned()))
+    Ok((!same).then(|| "a different server from the queue's".to_owned()))
 }
 
 /// Sends a wake-up through `sender` to a new session at `conninfo`, on a channel that nobody else uses. Then listens on

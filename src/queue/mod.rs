@@ -51,7 +51,7 @@ pub use read::CappedCounts;
 pub use scratch::{Tally, mark_scratch};
 pub use suggest::read_table_shape;
 pub use undo::LostClaim;
-pub use worker_steps::{MomentReader, ServerClock, ask_for_watchers, watch_workers, write_moments};
+pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
 pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
 
 use crate::model::QueueFacts;

@@ -29,7 +29,7 @@ impl Queue {
             // Without it, the scan for old jobs wouldn't know where to stop.
             Some("its profile names no created_at")
         } else if s.done.is_empty() || [&s.ready, &s.running, &s.failed].contains(&&s.done) {
-            Some("its profile gives the state done no value of its own")
+            Some("its profile has no distinct status for done jobs")
         } else {
             None
         }

@@ -58,7 +58,7 @@ pub async fn ask_for_watchers(session: &Session) -> Result<Option<ServerClock>, 
     Ok(row.field::<Option<DateTime<Utc>>>(0)?.map(|time| ServerClock { read_at, time }))
 }
 
-pub async fn write_moments(
+pub async fn write_steps(
     session: &Session,
     worker: &str,
     queue: &str,
@@ -80,13 +80,13 @@ pub async fn watch_workers(session: &Session) -> Result<(), Error> {
 
 /// Polls `pgwake.workers` for steps, and returns each step only once.
 #[derive(Debug, Default)]
-pub struct MomentReader {
+pub struct StepReader {
     since: DateTime<Utc>,
     /// Time of the newest step returned so far, by (queue, worker).
     last: HashMap<(String, String), DateTime<Utc>>,
 }
 
-impl MomentReader {
+impl StepReader {
     pub async fn read(&mut self, session: &Session) -> Result<Vec<Moments>, Error> {
         let rows = session.query(READ, &[(&self.since, Type::TIMESTAMPTZ)]).await?;
         let mut all = Vec::new();

@@ -104,7 +104,7 @@ pub struct Recording {
 pub enum RecordError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("this isn't a recording of pgwake: its first line isn't the header of one")]
+    #[error("this isn't a recording of pgwake: the header line is missing")]
     NotARecording,
     #[error(
         "this recording has format {0}, but this pgwake only reads formats up to {VERSION}; use a newer pgwake"

@@ -328,7 +328,7 @@ impl Opened {
             before.is_some_and(|before| !now.missing_figures().has_same_indexes(before.missing_figures()))
         };
         match queue::open_all(&self.session, profiles).await {
-            Ok(found) if found.len() > self.queues.len() => Err(Error::Changed("there is another queue")),
+            Ok(found) if found.len() > self.queues.len() => Err(Error::Changed("found a new queue")),
             Ok(found) if found.iter().any(has_changed) => Err(Error::Changed("the indexes have changed")),
             Err(QueueError::Pg(e)) if e.is_session_lost() => Err(e),
             _ => Ok(()),

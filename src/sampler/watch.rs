@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::log_note;
 use crate::model::{Event, Sink};
 use crate::postgres::{Conninfo, Error, Purpose, Session};
-use crate::queue::{self, MomentReader};
+use crate::queue::{self, StepReader};
 
 const EVERY: Duration = Duration::from_millis(250);
 /// Pause after an error.
@@ -44,7 +44,7 @@ async fn follow(conninfo: &Conninfo, sink: &dyn Sink) -> Result<Infallible, Erro
         return Err(Error::Changed("it needs a session of its own, but there's a pooler; see --listen"));
     }
     queue::watch_workers(&session).await?;
-    let mut reader = MomentReader::default();
+    let mut reader = StepReader::default();
     loop {
         for moments in reader.read(&session).await? {
             sink.emit(Event::Moments(moments));

@@ -450,9 +450,7 @@ impl Run {
                 try_join_all(reports.iter().map(async |(row, moments)| {
                     queue::upsert_worker(&session, row).await?;
                     match moments {
-                        Some(moments) => {
-                            queue::write_moments(&session, &row.name, &row.queue, moments).await
-                        }
+                        Some(moments) => queue::write_steps(&session, &row.name, &row.queue, moments).await,
                         None => Ok(()),
                     }
                 }))

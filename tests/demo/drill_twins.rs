@@ -117,7 +117,7 @@ async fn worker_killed_finds_the_worker_that_leaves_the_jobs_of_the_dead_alone()
 
 #[tokio::test]
 async fn late_completion_finds_the_worker_that_completes_by_id_only() {
-    tells_apart("late-completion", Flaw::NoToken, "the late end should change nothing").await;
+    tells_apart("late-completion", Flaw::NoToken, "the late result should change nothing").await;
 }
 
 #[tokio::test]

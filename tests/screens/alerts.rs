@@ -166,7 +166,7 @@ fn what_cannot_be_judged_says_why_and_is_not_ok() {
     let mut app = no_privilege();
     press(&mut app, Key::Char('!'));
     let shown = text(&app, END as f64, 120, 36);
-    let row = shown.lines().find(|l| l.contains("claims bring no jobs")).unwrap();
+    let row = shown.lines().find(|l| l.contains("claims return no jobs")).unwrap();
     assert!(row.contains("? claims") && row.contains("unknown  — no privilege"), "{row}");
     for c in ":runbook claim success".chars() {
         press(&mut app, if c == ':' { Key::Esc } else { Key::Char(c) });

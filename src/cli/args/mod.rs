@@ -78,7 +78,7 @@ pub struct Connect {
     /// Use only this queue.
     #[arg(long, global = true, value_name = "NAME")]
     pub queue: Option<String>,
-    /// Read tables of this owner even though your role is powerful. Reading them can run the owner's code with your
+    /// Trust this owner's tables when you connect as a superuser or another powerful role. Reading them can run the owner's code with your
     /// rights. Repeatable.
     #[arg(long, global = true, help_heading = CONNECTION, value_name = "OWNER")]
     pub trust: Vec<String>,

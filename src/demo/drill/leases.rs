@@ -76,7 +76,7 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
         )
     });
     report.expect(after.running == 1 && after.done == 0, || {
-        "the late end should change nothing, but the new worker lost the job".to_owned()
+        "the late result should change nothing, but the new worker lost the job".to_owned()
     });
     report.evidence.push(format!("after the late end: done {}, running {}", after.done, after.running));
     fixture.judge(report, worker, all_done(1), Some(2)).await

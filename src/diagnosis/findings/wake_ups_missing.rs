@@ -51,7 +51,7 @@ fn judge_library(facts: Facts<'_>) -> Judged {
     let Some(share) = waits.current() else { return Judged::unread(waits) };
     let is_announced = facts.heard.is_some_and(|heard| heard.per_second > 0.0);
     Judged::bad_if(is_announced && *share >= IDLE_WAITS && !facts.is_blocked(), percent(*share)).because(format!(
-        "wake-ups are sent, but jobs wait until workers look by themselves · {}",
+        "wake-ups are sent, but jobs wait until the next fallback scan · {}",
         facts.waiting()
     ))
 }

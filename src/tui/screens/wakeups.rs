@@ -124,7 +124,7 @@ fn why_no_steps(ui: Ui<'_>) -> String {
     }
     let text = match ui.app.workers().iter().any(|w| w.row.is_some()) {
         true => "No job has finished since this screen was opened. Workers report here within 5 s.",
-        false => "No worker of pgwake reports on this queue.",
+        false => "No pgwake worker is reporting on this queue.",
     };
     text.to_owned()
 }

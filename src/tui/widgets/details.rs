@@ -99,7 +99,7 @@ pub(super) fn job(ui: Ui<'_>, view: &JobView, cells: usize, room: usize) -> Rows
         Some((detail, Some(Some(facts)), _)) => push_job(ui, &mut rows, view, detail, facts, cells),
         Some((_, Some(None), _)) => {
             let text = format!(
-                "Job {} isn't in queue {}. It may be deleted, or not added yet.",
+                "Job {} isn't in queue {}. It may have been deleted, or not added yet.",
                 view.id, view.queue
             );
             push_wrapped(ui, &mut rows, &text, Role::Warn, cells);

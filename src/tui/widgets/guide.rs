@@ -20,7 +20,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     push_wrapped(ui, &mut rows, &guide.advice, Role::Dim, cells);
     let key = |action| ui.app.keys().key_text(action);
     let (again, menu) = (key(Action::LessonAgain), key(Action::Lessons));
-    let close = if guide.lesson.is_some() { "close, and let the producers go on" } else { "close" };
+    let close = if guide.lesson.is_some() { "close and resume the producers" } else { "close" };
     let keys = [(again.as_str(), "run it again"), (menu.as_str(), "other lessons"), ("Esc", close)];
     rows.push(key_hints(ui, if guide.lesson.is_some() { &keys[..] } else { &keys[2..] }));
     let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height / 2);

@@ -38,7 +38,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, palette: &Palette) 
         ]);
     }
     if found == 0 {
-        rows.push(vec![ui.piece("no command has that name, and an id has digits", Role::Dim)]);
+        rows.push(vec![ui.piece("no matching command; a job id needs a digit", Role::Dim)]);
     }
     // a constant number of rows keeps the frame from jumping while you type
     while rows.len() < room + 2 {
