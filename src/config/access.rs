@@ -63,8 +63,7 @@ pub fn state_file(name: &str) -> Option<PathBuf> {
 
 /// Opens or creates a log file that only this user can read.
 ///
-/// # Errors
-/// The file can't be opened, or pgwake runs as the root user and other users can change the folder. They could then
+/// Fails if pgwake runs as the root user and other users can change the folder. They could then
 /// redirect the writes to another file.
 pub fn open_private_log(path: &Path) -> io::Result<File> {
     if let Some(folder) = path.parent() {

@@ -16,8 +16,7 @@ use crate::text::{clean, did_you_mean};
 impl Settings {
     /// Reads a configuration file. Missing settings keep their defaults; `origin` is the file's name in errors.
     ///
-    /// # Errors
-    /// The first mistake, with its line and, for a typo, the word that was probably meant.
+    /// Fails at the first mistake, with its line and, for a typo, the word that was probably meant.
     pub fn parse(text: &str, origin: &str) -> Result<Self, ConfigError> {
         let settings = Section::read(text).and_then(|root| Self::read(&root));
         settings.map_err(|(line, text)| ConfigError { origin: clean(origin), line, text: clean(&text) })

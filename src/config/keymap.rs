@@ -15,8 +15,7 @@ impl Keymap {
     /// Replaces the default keys of the actions in `changes`, and unbinds the new keys from other actions. That keeps a
     /// configuration file valid when a new release adds default keys.
     ///
-    /// # Errors
-    /// Two changed actions share a key, or a key isn't allowed for its action.
+    /// Fails if two changed actions share a key, or a key isn't allowed for its action.
     pub fn with_changes(changes: Vec<(Action, Vec<Key>)>) -> Result<Self, String> {
         let mut map = Self::default();
         let (mut changed, mut others): (Vec<_>, Vec<_>) =

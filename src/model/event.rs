@@ -16,6 +16,12 @@ pub struct ErrorDetails {
     pub message: String,
 }
 
+impl ErrorDetails {
+    pub fn new(sqlstate: Option<&str>, message: impl ToString) -> Self {
+        Self { sqlstate: sqlstate.map(str::to_owned), message: message.to_string() }
+    }
+}
+
 impl std::fmt::Display for ErrorDetails {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.sqlstate {

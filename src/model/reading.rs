@@ -38,7 +38,6 @@ pub enum Trouble {
     #[serde(rename = "not_here")]
     NotApplicable(String),
     Disconnected,
-    /// Any other error.
     Failed {
         /// See the manual's appendix "PostgreSQL Error Codes".
         sqlstate: Option<String>,

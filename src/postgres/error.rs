@@ -77,7 +77,7 @@ impl Error {
     pub fn details(&self) -> ErrorDetails {
         match self {
             Self::Connect { loss, .. } | Self::Statement(loss) => loss.clone(),
-            other => ErrorDetails { sqlstate: None, message: other.to_string() },
+            other => ErrorDetails::new(None, other),
         }
     }
 
@@ -203,7 +203,7 @@ impl From<tokio_postgres::Error> for Error {
 /// server nor the driver puts a password into it.
 pub fn error_details(e: &tokio_postgres::Error) -> ErrorDetails {
     if let Some(db) = e.as_db_error() {
-        return ErrorDetails { sqlstate: Some(db.code().code().to_owned()), message: clean(db.message()) };
+        return ErrorDetails::new(Some(db.code().code()), clean(db.message()));
     }
     let mut message = e.to_string();
     let mut source = e.source();
@@ -215,7 +215,7 @@ pub fn error_details(e: &tokio_postgres::Error) -> ErrorDetails {
         }
         source = inner.source();
     }
-    ErrorDetails { sqlstate: None, message: clean(&message) }
+    ErrorDetails::new(None, clean(&message))
 }
 
 fn trouble_of(loss: &ErrorDetails) -> Trouble {
@@ -302,7 +302,7 @@ mod tests {
     use super::*;
 
     fn statement(code: Option<&str>) -> Error {
-        Error::Statement(ErrorDetails { sqlstate: code.map(str::to_owned), message: "m".into() })
+        Error::Statement(ErrorDetails::new(code, "m"))
     }
 
     #[test]

@@ -161,7 +161,7 @@ async fn run(
                 (loss, check_for_pooler) = tokio::select! {
                     biased;
                     lost = listen_until_lost(&config, &session, is_read_only, sink.as_ref(), &wakes) => lost,
-                    _ = is_paused.wait_for(|paused| *paused) => (lost("closed while pgwake is stopped"), false),
+                    _ = is_paused.wait_for(|paused| *paused) => (ErrorDetails::new(None, "closed while pgwake is stopped"), false),
                 };
                 // Close the session first: `Listener::pause` returns as soon as the state changes, and the process is
                 // then suspended.
@@ -294,10 +294,10 @@ async fn listen_until_lost(
             sleep(config.heartbeat).await;
             match find_listen_problem(config, session, &mut is_read_only).await {
                 Ok(None) => {}
-                Ok(Some(why)) => return (lost(why), true),
+                Ok(Some(why)) => return (ErrorDetails::new(None, why), true),
                 Err(Error::Deadline(after)) => {
                     let message = format!("heartbeat unanswered for {:.0} s", after.as_secs_f64());
-                    return (lost(message), false);
+                    return (ErrorDetails::new(None, message), false);
                 }
                 Err(e) => return (e.details(), false),
             }
@@ -321,10 +321,6 @@ fn forward_wake_ups(inbox: &Inbox, sink: &dyn Sink, wakes: &broadcast::Sender<Wa
         let _ = wakes.send(wake);
         sink.emit(Event::Wake(shown));
     }
-}
-
-fn lost(message: impl Into<String>) -> ErrorDetails {
-    ErrorDetails { sqlstate: None, message: message.into() }
 }
 
 fn millis(d: Duration) -> u64 {

@@ -268,12 +268,8 @@ impl Session {
 
     pub async fn query_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
         let rows = self.query(sql, params).await?;
-        rows.into_iter().next().ok_or_else(|| {
-            Error::Statement(ErrorDetails {
-                sqlstate: Some("02000".into()),
-                message: "no row came back".into(),
-            })
-        })
+        let no_row = || Error::Statement(ErrorDetails::new(Some("02000"), "no row came back"));
+        rows.into_iter().next().ok_or_else(no_row)
     }
 
     pub async fn batch(&self, sql: &str, deadline: Duration) -> Result<(), Error> {
@@ -305,7 +301,7 @@ impl Session {
 }
 
 fn connection_closed() -> ErrorDetails {
-    ErrorDetails { sqlstate: None, message: "the server closed the connection".to_owned() }
+    ErrorDetails::new(None, "the server closed the connection")
 }
 
 /// Longest time that pgwake waits for a statement. Most limits on the server are shorter.

@@ -404,8 +404,7 @@ fn name_of(row: &TextRow, schema: usize) -> String {
 }
 
 pub(super) fn refusal(message: impl Into<String>) -> Error {
-    let sqlstate = Some(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE.to_owned());
-    Error::Statement(ErrorDetails { sqlstate, message: message.into() })
+    Error::Statement(ErrorDetails::new(Some(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE), message.into()))
 }
 
 /// SQL that fails if this relation has changed since this row of [`OBJECTS`] was read.

@@ -68,7 +68,6 @@ const PASS: &[&str] = &["counts", "oldest_ready", "next_scheduled", "leases", "l
 impl Queue {
     /// Explains all statements of the queue.
     ///
-    /// # Errors
     /// Fails only if the session is lost. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
         let mut out = Vec::new();

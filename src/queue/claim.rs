@@ -178,9 +178,6 @@ pub enum Earliest {
 const STANDSTILL: Duration = Duration::from_secs(30);
 
 impl Queue {
-    /// Claims due jobs.
-    ///
-    /// # Errors
     /// If the server refuses, nothing is claimed. If the session is lost, the server may have claimed jobs or may still do so:
     /// see [`Queue::undo_claim`].
     pub async fn claim_request(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
@@ -271,7 +268,6 @@ impl Queue {
 
     /// Fetches the payload of a claimed job. `None` if the caller has lost the lease.
     ///
-    /// # Errors
     /// Fails if the server can't send the payload, or if no data arrives for 30 seconds.
     pub async fn payload(&self, session: &Session, id: &str, token: &str) -> Result<Option<String>, Error> {
         let mut payload: Option<Vec<u8>> = None;

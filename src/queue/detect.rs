@@ -45,7 +45,6 @@ order by c.relname";
 /// Opens the queues of the given profiles, in their order. Without profiles, opens all that exist. A library's
 /// profile opens every table of its kind.
 ///
-/// # Errors
 /// Fails if a profile doesn't match its table, or if its library isn't in this database.
 pub async fn open_all(session: &Session, profiles: &[Profile]) -> Result<Vec<Queue>, QueueError> {
     if profiles.is_empty() {

@@ -43,7 +43,6 @@ impl Queue {
     /// Claims jobs one at a time after a bad row made a batch claim fail. `pick` selects the candidate ids, and `args`
     /// are the batch claim's arguments.
     ///
-    /// # Errors
     /// Returns `refused`, the batch claim's error, if the server refuses [`MAX_TRIED`] jobs in a row. In that case no
     /// job is added to the skip list.
     pub(super) async fn claim_singly(

@@ -286,7 +286,7 @@ fn pass_deadline(queues: usize, statement_limit: Duration) -> Duration {
 fn error_details(error: &QueueError) -> ErrorDetails {
     match error {
         QueueError::Pg(e) => e.details(),
-        other => ErrorDetails { sqlstate: None, message: other.to_string() },
+        other => ErrorDetails::new(None, other),
     }
 }
 

@@ -18,9 +18,10 @@ use super::probes::Clock;
 use super::run::{Opened, Setup, open};
 use super::{probes, standby, vacuum_blockers};
 use crate::model::{
-    Backlog, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sink, Trouble,
+    Backlog, ErrorDetails, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sink,
+    Trouble,
 };
-use crate::postgres::{Error, Session};
+use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::{Queue, QueueError};
 
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -303,16 +304,12 @@ impl SlowSampler {
 
     async fn find_queue(&mut self, name: &str) -> Result<(&Session, &Queue), Error> {
         let missing = || {
-            Error::Statement(crate::model::ErrorDetails {
-                sqlstate: Some("42P01".to_owned()),
-                message: format!("there is no queue {} here", crate::text::clean(name)),
-            })
+            let message = format!("there is no queue {} here", crate::text::clean(name));
+            Error::Statement(ErrorDetails::new(Some(sqlstate::UNDEFINED_TABLE), message))
         };
         let Opened { session, queues, .. } = self.open_session().await.map_err(|e| match e {
             QueueError::Pg(e) => e,
-            other => {
-                Error::Statement(crate::model::ErrorDetails { sqlstate: None, message: other.to_string() })
-            }
+            other => Error::Statement(ErrorDetails::new(None, other)),
         })?;
         let queue = queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
         Ok((session, queue))

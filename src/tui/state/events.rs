@@ -237,8 +237,7 @@ mod tests {
     #[test]
     fn lost_connections_are_logged_with_sqlstate_and_duration() {
         let mut log = Log::default();
-        let loss =
-            ErrorDetails { sqlstate: Some("57P01".into()), message: "terminating connection".into() };
+        let loss = ErrorDetails::new(Some("57P01"), "terminating connection");
         log.record(&Event::Listen(Listen::Down { loss, up_ms: 7_980_000 }), now(1));
         let phases = Phases { connected_ms: 500, listening_ms: 800 };
         let up = Listen::Up { pid: 7, channels: vec!["c".into()], phases, again: true };
