@@ -12,7 +12,7 @@ pub mod model;
 pub mod operations;
 pub mod postgres;
 pub mod queue;
-pub mod record;
+pub mod recording;
 pub mod sampler;
 pub mod text;
 pub mod tui;

@@ -11,7 +11,7 @@ use std::time::Instant;
 
 use pgwake::config::keys::Key;
 use pgwake::model::*;
-use pgwake::record::Writer;
+use pgwake::recording::Writer;
 use pgwake::tui::state::{App, Msg, update};
 use pgwake::tui::{Theme, draw};
 use ratatui::backend::{Backend, CrosstermBackend};

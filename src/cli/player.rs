@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::{Failure, screenshot};
 use crate::config::keys::Key;
 use crate::model::{Event, Intent, Note, Now, Play};
-use crate::record::Recording;
+use crate::recording::Recording;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{App, Msg, Playing, Setup, WorkerSetup, update};
 

@@ -14,7 +14,7 @@ use super::Failure;
 use super::source::Recorder;
 use crate::config::create_file;
 use crate::model::{Event, Note, Sink, Stamped};
-use crate::record::Writer;
+use crate::recording::Writer;
 use crate::text::counted;
 use crate::tui::state::Setup;
 
@@ -99,7 +99,7 @@ fn warn(sink: &dyn Sink, text: String) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record;
+    use crate::recording;
 
     fn event(text: &str) -> Stamped {
         let note = Event::Note(Note { warn: false, text: text.to_owned() });
@@ -116,7 +116,7 @@ mod tests {
             record(event(&i.to_string()));
         }
         drop(record);
-        let read = record::read(io::BufReader::new(File::open(&path).unwrap())).unwrap();
+        let read = recording::read(io::BufReader::new(File::open(&path).unwrap())).unwrap();
         assert_eq!((read.events.len(), read.about["target"].as_str()), (100, Some("here")));
     }
 

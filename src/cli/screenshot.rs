@@ -10,7 +10,7 @@ use clap::Args;
 use super::{Failure, Outcome, print, print_err};
 use crate::config::create_file;
 use crate::config::keys::Key;
-use crate::record::{self, Recording};
+use crate::recording::{self, Recording};
 use crate::text::parse_time;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{Msg, Setup, update};
@@ -112,9 +112,9 @@ pub(super) fn playback(
 }
 
 pub(super) fn open_recording(path: &Path) -> Result<Recording, Failure> {
-    let failed = |e: record::RecordError| Failure::failed(format!("{}: {e}", path.display()));
+    let failed = |e: recording::RecordError| Failure::failed(format!("{}: {e}", path.display()));
     let file = File::open(path).map_err(|e| failed(e.into()))?;
-    record::read(BufReader::new(file)).map_err(failed)
+    recording::read(BufReader::new(file)).map_err(failed)
 }
 
 fn write(path: &Path, svg: &str) -> Outcome {

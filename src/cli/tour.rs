@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::event_loop::Appearance;
 use super::player::{Player, Step};
 use super::{Connect, Outcome, replay};
-use crate::record;
+use crate::recording;
 
 const RECORDING: &[u8] = include_bytes!("tour.jsonl");
 
@@ -23,6 +23,6 @@ const STEPS: &[Step] = &[
 ];
 
 pub(super) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {
-    let recording = record::read(RECORDING)?;
+    let recording = recording::read(RECORDING)?;
     replay::play(connect, Player::new(recording, STEPS, Instant::now())?, appearance)
 }

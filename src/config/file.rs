@@ -7,10 +7,10 @@ use toml::Value;
 use super::Keymap;
 use super::keys::{self, Action, KEYS, Key};
 use super::reader::{ConfigError, Entry, Mistake, Section};
-use super::rules::words;
 use super::settings::{HandlerKind, Settings};
 use super::settings_table::{SECTIONS, SETTINGS};
 use super::target::Target;
+use super::validate::words;
 use crate::text::{clean, did_you_mean};
 
 impl Settings {

@@ -7,8 +7,8 @@ use clap::builder::PossibleValue;
 use serde::Serialize;
 use toml::Value;
 
-use super::rules::{budget, command, handler, keep, limit, share, switch, time, whole, word, words};
 use super::settings::{HandlerKind, Settings};
+use super::validate::{budget, command, handler, keep, limit, share, switch, time, whole, word, words};
 use crate::text::{keep_text, time_text};
 
 pub(super) struct Setting {

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::reader::{Mistake, Section};
-use super::rules::{colour, switch, text, text_or_number, word, words};
+use super::validate::{colour, switch, text, text_or_number, word, words};
 use crate::model::{KEYWORDS, keyword};
 use crate::text::{did_you_mean, holds_secret, quote_conninfo};
 

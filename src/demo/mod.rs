@@ -13,7 +13,7 @@ mod lessons;
 mod producers;
 mod reaper;
 pub mod server;
-mod shared;
+mod shared_server;
 mod user;
 mod workers;
 
@@ -38,7 +38,7 @@ use crate::queue::QueueError;
 use crate::queue::profile::{Profile, ProfileError};
 use blockers::Blocker;
 use producers::Controls;
-use shared::SharedServer;
+use shared_server::SharedServer;
 use workers::{WorkerConfig, Workers};
 
 const DATABASE: &str = "demo";

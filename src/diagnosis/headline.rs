@@ -19,7 +19,7 @@ const NOISE: f64 = 0.05;
 const WAITS: f64 = 3.0;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Evidence<'a> {
+pub struct Inputs<'a> {
     /// `None` before the first sample.
     pub facts: Option<Facts<'a>>,
     pub alerts: &'a QueueAlerts,
@@ -49,7 +49,7 @@ fn answer(
 }
 
 /// Reports the most serious problem or, if there is none, how well work is getting done.
-pub fn diagnose(e: &Evidence<'_>) -> Diagnosis {
+pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
     if let LinkState::Down { loss, since, retry_at } = e.link {
         return disconnected(e, loss, *since, *retry_at);
     }
@@ -77,7 +77,7 @@ pub fn diagnose(e: &Evidence<'_>) -> Diagnosis {
 }
 
 fn disconnected(
-    e: &Evidence<'_>,
+    e: &Inputs<'_>,
     loss: &ErrorDetails,
     since: Duration,
     retry_at: Option<Duration>,
@@ -127,7 +127,7 @@ fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
     Some(answer(finding.name, finding.level, finding.title, format!("{}{also}", judged.detail)))
 }
 
-fn flow(facts: Facts<'_>, e: &Evidence<'_>) -> Diagnosis {
+fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
     let s = facts.sample;
     let ready = &s.counts.ready;
     let (Some(waiting), Some(text)) = (ready.current(), quantity(ready)) else {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::alerts::{Change, QueueAlerts, State};
 use super::facts::Facts;
 use super::finding::Finding;
-use super::headline::{Diagnosis, Evidence, diagnose};
+use super::headline::{Diagnosis, Inputs, diagnose};
 use super::series::{Curve, Series};
 use crate::config::Thresholds;
 use crate::model::{Backlog, LinkState, Sample};
@@ -63,7 +63,7 @@ impl Tracker {
         let (alerts, series) = self.queues.get(&sample.queue).unwrap_or(&none);
         let link = LinkState::Up;
         let facts = Some(self.facts(sample));
-        diagnose(&Evidence { facts, alerts, series, link: &link, mono: since_1970(sample) })
+        diagnose(&Inputs { facts, alerts, series, link: &link, mono: since_1970(sample) })
     }
 }
 

@@ -6,7 +6,7 @@ use crate::export::event_text;
 use crate::model::{Check, Event};
 use crate::postgres::{self, Conninfo, Error, Session, sqlstate};
 use crate::queue::{self, Queue};
-use crate::sampler::probes;
+use crate::sampler::server_figures;
 use crate::text::{clean, percent, quote_ident};
 
 const SLOW_MS: f64 = 100.0;
@@ -62,10 +62,10 @@ pub(super) async fn test_wakeup(
 
 pub(super) async fn notification_queue(session: &Session) -> Result<Check, Error> {
     const CHECK: &str = "notification queue";
-    if probes::clock(session).await?.in_recovery {
+    if server_figures::clock(session).await?.in_recovery {
         return Ok(Check::unknown(CHECK, "only the primary can report it"));
     }
-    let usage = probes::queue_usage(session).await?;
+    let usage = server_figures::queue_usage(session).await?;
     let text = format!("{} in use", percent(usage));
     let hint = "find the listener that blocks it on the Sessions screen, and end it: it doesn't read, or is in a transaction";
     Ok(if usage >= 0.3 {

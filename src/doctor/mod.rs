@@ -19,7 +19,7 @@ use crate::model::Check;
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
-use crate::sampler::probes;
+use crate::sampler::server_figures;
 use crate::text::clean_block;
 
 const STATEMENT: Duration = Duration::from_secs(2);
@@ -35,7 +35,7 @@ pub async fn run_checks(
     worker: &config::WorkerSettings,
 ) -> Result<Vec<Check>, Error> {
     let session = &Session::connect(conninfo, Purpose::Stats).await?;
-    probes::set_limits(session, STATEMENT.as_millis(), 100).await?;
+    server_figures::set_limits(session, STATEMENT.as_millis(), 100).await?;
     let mut checks = Checks { session, found: Vec::new(), lost: None };
     checks.run("version", server::server(session)).await;
     checks.run("encryption", server::encryption(session, conninfo)).await;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use crate::model::Check;
 use crate::postgres::{Conninfo, Error, Fields, Host, OLDEST_SERVER, Session, Source};
 use crate::queue;
-use crate::sampler::probes;
+use crate::sampler::server_figures;
 use crate::text::{clean, counted, quote_ident};
 
 const TRIPS: usize = 5;
@@ -16,7 +16,7 @@ const SESSIONS_NEEDED: i64 = 5;
 const NEARLY_FULL: f64 = 0.9;
 
 pub(super) async fn server(session: &Session) -> Result<Vec<Check>, Error> {
-    let (version, number, standby) = probes::server(session).await?;
+    let (version, number, standby) = server_figures::server(session).await?;
     let text = format!("PostgreSQL {version}");
     let version = if number.unsigned_abs() / 10_000 < OLDEST_SERVER {
         Check::fail("version", format!("{text} is too old"))
@@ -106,7 +106,7 @@ fn is_nearly_full(used: i64, limit: i64) -> bool {
 }
 
 pub(super) async fn connections(session: &Session) -> Result<Vec<Check>, Error> {
-    let ((used, max), hidden, _) = probes::connections(session).await?;
+    let ((used, max), hidden, _) = server_figures::connections(session).await?;
     let row = session.query_one(LIMITS, &[]).await?;
     let (reserved, limit, own): (i64, i64, i64) = (row.field(0)?, row.field(1)?, row.field(2)?);
     let text = format!("{used} of {max} in use, {reserved} reserved for superusers");

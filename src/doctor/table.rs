@@ -7,7 +7,7 @@ use crate::config;
 use crate::model::{Check, VERSION};
 use crate::postgres::{Error, Fields, Session, sqlstate};
 use crate::queue::{self, Queue};
-use crate::sampler::probes;
+use crate::sampler::server_figures;
 use crate::text::{clean, count, counted, percent, quote_ident, quote_literal};
 
 /// Without an index, a queue with this many rows nearly stops.
@@ -205,7 +205,7 @@ pub(super) async fn workers(session: &Session, queue: &Queue) -> Result<Check, E
         }
         rows => rows?,
     };
-    let now = probes::clock(session).await?.now;
+    let now = server_figures::clock(session).await?.now;
     let alive: Vec<_> = rows.iter().filter(|w| w.is_alive(now)).collect();
     if alive.is_empty() {
         let text = "none alive: jobs wait, unless workers of other programs run them";

@@ -15,10 +15,10 @@ use tokio::time::{sleep, timeout};
 use super::backoff::Backoff;
 use super::conninfo::Conninfo;
 use super::error::{Error, sqlstate};
-use super::inbox::Inbox;
 use super::probe::{describe_difference, share_a_backend};
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
+use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, Event, Listen, Phases, Sink, Wake};
 use crate::text::{channel_problem, clean, quote_ident};
 

@@ -4,7 +4,6 @@ mod backoff;
 mod connect;
 mod conninfo;
 mod error;
-mod inbox;
 mod listen;
 mod prepared;
 mod probe;
@@ -12,6 +11,7 @@ mod session;
 mod session_settings;
 mod tls;
 mod trust;
+mod wakeup_counts;
 
 pub use backoff::Backoff;
 pub use connect::wants_password;

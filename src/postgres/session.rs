@@ -17,10 +17,10 @@ use tokio_postgres::{AsyncMessage, Client, Row, Statement};
 use super::connect::{self, Messages, Started};
 use super::conninfo::{Conninfo, TrustedOwners};
 use super::error::{Error, Fields, connect_hint, error_details, sqlstate};
-use super::inbox::Inbox;
 use super::prepared::Prepared;
 use super::session_settings::{BACKEND_INFO, DISABLE_IDLE_TIMEOUT, SETTINGS, SessionSettings};
 use super::trust::{self, OwnerCheck, guard_failure};
+use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, text_enum};
 use crate::text::quote_literal;
 

@@ -14,6 +14,7 @@ mod evidence;
 mod explain;
 mod faults;
 mod finish;
+mod lost_claims;
 mod migrate;
 mod missing_indexes;
 mod open;
@@ -25,7 +26,6 @@ mod refused;
 mod scratch;
 mod sql;
 mod suggest;
-mod undo;
 mod worker_steps;
 mod workers;
 
@@ -39,6 +39,7 @@ pub use detect::open_all;
 pub use enqueue::NewJob;
 pub use faults::*;
 pub use finish::{Failure, Finished, Giveback};
+pub use lost_claims::LostClaim;
 pub use migrate::{
     Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
     schema_version,
@@ -50,7 +51,6 @@ pub use prune::Pruned;
 pub use read::CappedCounts;
 pub use scratch::{Tally, mark_scratch};
 pub use suggest::read_table_shape;
-pub use undo::LostClaim;
 pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
 pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
 

@@ -2,9 +2,9 @@
 
 mod change;
 mod claim;
-mod done;
 mod enqueue;
 mod finish;
+mod job_timings;
 mod library;
 mod plain;
 mod prune;

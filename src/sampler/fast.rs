@@ -11,8 +11,8 @@ use tokio::join;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::locks::{self, LockSummary};
 use super::low_mark::{Found, LowMark};
-use super::probes::{self, Clock, Connections};
 use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
+use super::server_figures::{self, Clock, Connections};
 use super::standby;
 use super::vacuum_blockers::{CATALOGS_ONLY, find_vacuum_blockers};
 use crate::config::{Sampling, Thresholds};
@@ -124,12 +124,12 @@ async fn ask_server(
 ) -> Result<ServerAnswers, Error> {
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     let (clock, usage, connections, summary, sessions, backends, pins) = join!(
-        probes::clock(session),
-        probes::queue_usage(session),
-        probes::connections(session),
+        server_figures::clock(session),
+        server_figures::queue_usage(session),
+        server_figures::connections(session),
         locks::summarize_locks(session, &relations),
         locks::list_sessions(session, long, lockers, false),
-        probes::backends(session),
+        server_figures::backends(session),
         async { if needs_pins { Some(find_vacuum_blockers(session).await) } else { None } },
     );
     let clock = clock?;
@@ -150,7 +150,7 @@ async fn ask_server(
     // The second round trip is only needed if a session holds or waits for a relevant lock.
     if let Some(summary) = summary.value().filter(|s| s.notify || s.waits || s.tables) {
         let ask = ask_locks(session, &relations, long, lockers, summary, &mut answers);
-        answers.locks_ms = probes::measure(session, probe, ask).await.1;
+        answers.locks_ms = server_figures::measure(session, probe, ask).await.1;
     }
     Ok(answers)
 }
@@ -213,7 +213,7 @@ pub(super) async fn run_pass(
         let server = ask_server(session, &queues, long, probe, needs_pins, &lockers);
         join!(server, join_all(queues.iter().map(ask)))
     };
-    let ((server, answers), worked_ms) = probes::measure(session, probe, run).await;
+    let ((server, answers), worked_ms) = server_figures::measure(session, probe, run).await;
     let server = server?;
     let clock = server.clock;
     if let Some(loss) = session.ended().borrow().clone() {
@@ -478,7 +478,7 @@ fn complete_workers(
     mut rows: Vec<WorkerRow>,
     backends: Option<&[(String, i32)]>,
 ) -> Vec<WorkerRow> {
-    if let Some(backends) = backends.filter(|all| all.len() < probes::MAX_BACKENDS) {
+    if let Some(backends) = backends.filter(|all| all.len() < server_figures::MAX_BACKENDS) {
         history.missing.update(&mut rows, backends);
     }
     for row in &mut rows {

@@ -9,7 +9,7 @@ use tokio_postgres::types::{ToSql, Type};
 
 use crate::model::{LockWait, NotifyLock, Session as Listed, SessionMark, TableLock, bounds};
 use crate::postgres::{Error, Fields, Session, raw_text};
-use crate::sampler::probes::HIDDEN;
+use crate::sampler::server_figures::HIDDEN;
 use crate::text::{clean, without_literals};
 
 const MAX_SESSIONS: i64 = bounds::SESSIONS as i64;

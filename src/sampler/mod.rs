@@ -5,15 +5,15 @@ mod feed;
 mod leases;
 mod locks;
 mod low_mark;
-pub(crate) mod probes;
 mod rates;
 mod run;
+pub(crate) mod server_figures;
 mod slow;
 mod standby;
 mod vacuum_blockers;
-mod watch;
+mod worker_steps;
 
 pub use feed::{Feed, log_note};
 pub use run::{Sampler, Setup, pause};
 pub use slow::SlowSampler;
-pub use watch::watch;
+pub use worker_steps::watch;

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::fast::{Histories, run_pass};
-use super::probes::{self, ReadOnlyDefault};
+use super::server_figures::{self, ReadOnlyDefault};
 use super::standby;
 use crate::config::{Sampling, Thresholds};
 use crate::model::{
@@ -358,7 +358,7 @@ impl Opened {
 
     /// Fails if default_transaction_read_only has changed.
     pub(super) async fn ensure_same_write_access(&self) -> Result<(), Error> {
-        let now = match probes::read_only_default(&self.session).await {
+        let now = match server_figures::read_only_default(&self.session).await {
             Ok(now) => now,
             Err(e) if e.is_session_lost() => return Err(e),
             Err(_) => return Ok(()),
@@ -380,10 +380,13 @@ async fn open_for_passes(setup: &Setup) -> Result<Opened, QueueError> {
 
 pub(super) async fn open(setup: &Setup) -> Result<Opened, QueueError> {
     let session = Session::connect(&setup.conninfo, Purpose::Stats).await?;
-    let lock_limit = probes::lock_limit(setup.sampling.probe_timeout).as_millis().to_string();
+    let lock_limit = server_figures::lock_limit(setup.sampling.probe_timeout).as_millis().to_string();
     let limits = [("lock_timeout", lock_limit.as_str())];
-    let (server, read_only_default, limited) =
-        join!(probes::server(&session), probes::read_only_default(&session), session.set(&limits));
+    let (server, read_only_default, limited) = join!(
+        server_figures::server(&session),
+        server_figures::read_only_default(&session),
+        session.set(&limits)
+    );
     let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
     limited?;
     let queues = queue::open_all(&session, &setup.profiles).await?;
@@ -392,7 +395,8 @@ pub(super) async fn open(setup: &Setup) -> Result<Opened, QueueError> {
     }
     // Set the statement timeout only now, because opening the queues may take longer than it allows.
     let probe = setup.sampling.probe_timeout;
-    probes::set_limits(&session, probe.as_millis(), probes::lock_limit(probe).as_millis()).await?;
+    server_figures::set_limits(&session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
+        .await?;
     let read_only = setup.read_only.clone().or_else(|| {
         if in_recovery {
             return Some("this server is a standby".to_owned());

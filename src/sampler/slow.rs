@@ -14,9 +14,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::fast::reading;
-use super::probes::Clock;
 use super::run::{Opened, Setup, open};
-use super::{probes, standby, vacuum_blockers};
+use super::server_figures::Clock;
+use super::{server_figures, standby, vacuum_blockers};
 use crate::model::{
     Backlog, ErrorDetails, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sink,
     Trouble,
@@ -133,7 +133,7 @@ impl SlowSampler {
             let (known, profiles, last) = (self.known, self.setup.profiles.clone(), self.last.clone());
             let opened @ Opened { session, queues, .. } = self.open_session().await?;
             let run = async {
-                let clock = probes::clock(session).await?;
+                let clock = server_figures::clock(session).await?;
                 opened.ensure_same_role(clock.in_recovery)?;
                 let read = |queue: &Queue| {
                     let last = last.get(queue.name()).cloned();
@@ -152,7 +152,7 @@ impl SlowSampler {
                     )
                 };
                 let ((pins, backlogs), pass_ms) =
-                    probes::measure(session, sampling.probe_timeout, ask).await;
+                    server_figures::measure(session, sampling.probe_timeout, ask).await;
                 if is_full {
                     opened.ensure_same_write_access().await?;
                     opened.ensure_same_queues(known, &profiles, false).await?;
@@ -224,7 +224,7 @@ impl SlowSampler {
         let (session, queue) = self.find_queue(queue).await?;
         let run = async {
             let (clock, jobs) =
-                join!(probes::clock(session), queue.jobs(session, query, among, MAX_LISTED));
+                join!(server_figures::clock(session), queue.jobs(session, query, among, MAX_LISTED));
             let (now, mut jobs) = (clock?.now, jobs?);
             if let Some(id) = query.text.as_ref().filter(|_| query.field().is_none()) {
                 // An error means that this text can't be an id in this table.
@@ -255,7 +255,7 @@ impl SlowSampler {
         let (session, queue) = self.find_queue(name).await?;
         let run = async {
             let (clock, mut found, releases) = join!(
-                probes::clock(session),
+                server_figures::clock(session),
                 queue.job(session, id, payload),
                 queue.releases_of(session, id)
             );

@@ -1,5 +1,6 @@
 //! The dashboard: `state` holds what it knows, the other modules draw it and handle the terminal.
 
+mod click_areas;
 mod frame;
 mod hints;
 mod paint;
@@ -9,9 +10,8 @@ pub mod state;
 pub mod terminal;
 mod theme;
 mod widgets;
-mod zones;
 
-pub use zones::Zones;
+pub use click_areas::Zones;
 
 pub use theme::{Role, Theme, ThemeError, Themes};
 

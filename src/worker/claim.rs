@@ -82,11 +82,11 @@ impl Run {
         let sent_at = Instant::now();
         let served = &mut self.served[at];
         let late = served.take_late();
-        let (look, from, due) = match late {
+        let (lookback, from, due) = match late {
             Some((from, due)) => (None, from, due),
             None => {
-                let (look, from) = served.start_claim(sent_at);
-                (look, from, Vec::new())
+                let (lookback, from) = served.start_claim(sent_at);
+                (lookback, from, Vec::new())
             }
         };
         let reason = served.scan.map_or(ScanReason::Fallback, |scan| scan.reason);
@@ -102,8 +102,8 @@ impl Run {
             only_small: self.inflight.has_large(),
         };
         let request = ClaimRequest::new(&self.setup.name, limit, self.setup.settings.lease);
-        let request = ClaimRequest { from, due, which, only_waiting: look.is_none(), ..request };
-        let sent = SentClaim { queue: at, request, pid, reason, sent_at, look };
+        let request = ClaimRequest { from, due, which, only_waiting: lookback.is_none(), ..request };
+        let sent = SentClaim { queue: at, request, pid, reason, sent_at, lookback };
         served.claims.push(sent.clone());
         sent
     }
@@ -131,8 +131,8 @@ impl Run {
         let claim = match outcome {
             Ok(claim) => claim,
             Err(error) => {
-                if let (Error::Deadline(_), Some(look)) = (&error, sent.look) {
-                    served.look_was_too_slow(look, sent.sent_at, took);
+                if let (Error::Deadline(_), Some(lookback)) = (&error, sent.lookback) {
+                    served.lookback_was_too_slow(lookback, sent.sent_at, took);
                 }
                 self.claim_failed(id, sent.queue, &error, took);
                 if error.is_session_lost() {
@@ -265,7 +265,7 @@ impl Run {
         scan.last_claim_was_full = false;
         // A thorough scan must not end with a claim from the mark.
         if sent.request.from != Mark::HEAD && scan.thorough {
-            served.late_looks.request_head(Instant::now());
+            served.lookbacks.request_head(Instant::now());
         }
         // If another claim is in flight or about to be sent, leave the head check to that claim.
         let is_last = served.claims.is_empty() && !served.must_claim_again(Instant::now());
@@ -346,9 +346,9 @@ impl Run {
         let served = &mut self.served[at];
         // The failed claim may have been the lookback from the head, so repeat that (rate-limited after a timeout).
         if matches!(error, Error::Deadline(_)) {
-            served.late_looks.request(Instant::now(), true);
+            served.lookbacks.request(Instant::now(), true);
         } else {
-            served.late_looks.request_head(Instant::now());
+            served.lookbacks.request_head(Instant::now());
         }
         // The first failure shows up on dashboards at once.
         if !std::mem::replace(&mut served.is_failing, true) {

@@ -4,13 +4,13 @@
 //! * Mark: a due time below which all jobs have probably been claimed. Most claims start at the mark, which is fast
 //!   because it skips the dead index entries of finished jobs.
 //! * Late commit: a transaction that commits long after its jobs were due, so the jobs appear below the mark.
-//! * Lookback (`look` in names): a claim that also catches expired leases and late commits. See `late_commits.rs`.
+//! * Lookback: a claim that also catches expired leases and late commits. See `lookbacks.rs`.
 //! * Head check: a query for when the next job is due. It follows a claim that returned few jobs or none.
 
 use std::time::{Duration, Instant};
 
 use super::debounce::Debounce;
-use super::late_commits::LateLooks;
+use super::lookbacks::Lookbacks;
 use super::sessions::SentClaim;
 use super::stats::Stats;
 use super::steps::Moments;
@@ -75,7 +75,7 @@ pub(super) struct ServedQueue {
     /// Done jobs are deleted at once, unless PostgreSQL has refused that.
     pub deletes_done: bool,
     mark: Mark,
-    pub late_looks: LateLooks,
+    pub lookbacks: Lookbacks,
     /// When a head check should next include lease expiries, while an old snapshot makes that slow.
     pub(super) check_leases_at: Instant,
     /// Due times that wake-ups have announced since the last claim.
@@ -105,7 +105,7 @@ impl ServedQueue {
             claims_refused: false,
             deletes_done,
             mark: Mark::HEAD,
-            late_looks: LateLooks::new(Instant::now()),
+            lookbacks: Lookbacks::new(Instant::now()),
             check_leases_at: Instant::now(),
             announced: Vec::new(),
             is_due_unknown: false,
@@ -130,11 +130,11 @@ impl ServedQueue {
         self.timed_scan = None;
         self.unfinished = false;
         // Skip slow lookbacks for late commits if the wake-ups announced all due times.
-        let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.late_looks.is_head_slow();
-        self.late_looks.request(now, is_worth_it);
+        let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.lookbacks.is_head_slow();
+        self.lookbacks.request(now, is_worth_it);
         match &mut self.scan {
             None => {
-                let start_at_mark = self.late_looks.is_head_slow();
+                let start_at_mark = self.lookbacks.is_head_slow();
                 self.scan = Some(Scan { reason, woken, start_at_mark, ..Scan::default() });
             }
             Some(scan) => {
@@ -154,7 +154,7 @@ impl ServedQueue {
     /// Begins a scan that must end with a claim from the head.
     pub(super) fn begin_thorough_scan(&mut self, reason: ScanReason, now: Instant) {
         self.begin_scan(reason, now);
-        self.late_looks.request_head(now);
+        self.lookbacks.request_head(now);
         if let Some(scan) = &mut self.scan {
             scan.thorough = true;
         }
@@ -185,7 +185,7 @@ impl ServedQueue {
 
     /// Whether the scan has to claim again, regardless of what the last claim returned.
     pub(super) fn must_claim_again(&self, now: Instant) -> bool {
-        self.scan.is_some_and(|scan| scan.again) || self.late_looks.next_at().is_some_and(|at| at <= now)
+        self.scan.is_some_and(|scan| scan.again) || self.lookbacks.next_at().is_some_and(|at| at <= now)
     }
 
     /// Drains the announced due times and returns those below the mark (late commits), with the earliest as the start
@@ -209,13 +209,13 @@ impl ServedQueue {
             scan.again = false;
             std::mem::take(&mut scan.start_at_mark)
         });
-        let look = if start_at_mark { None } else { self.late_looks.start(now, self.mark) };
-        look.map_or((None, self.mark), |(look, from)| (Some(look), from))
+        let lookback = if start_at_mark { None } else { self.lookbacks.start(now, self.mark) };
+        lookback.map_or((None, self.mark), |(lookback, from)| (Some(lookback), from))
     }
 
     /// Continues the scan at the mark after a lookback timed out, so that new jobs aren't delayed.
-    pub(super) fn look_was_too_slow(&mut self, look: usize, sent_at: Instant, took: Duration) {
-        self.late_looks.answered(look, sent_at, took);
+    pub(super) fn lookback_was_too_slow(&mut self, lookback: usize, sent_at: Instant, took: Duration) {
+        self.lookbacks.answered(lookback, sent_at, took);
         if let Some(scan) = &mut self.scan {
             (scan.thorough, scan.start_at_mark) = (false, true);
         }
@@ -225,7 +225,7 @@ impl ServedQueue {
     /// search from the head or for expiring leases. In that case the check starts at the mark and includes leases only
     /// once per `LEASES_EVERY`, unless the scan is thorough.
     pub(super) fn plan_head_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
-        let is_fast = !self.late_looks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
+        let is_fast = !self.lookbacks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
         if !only_waiting {
             self.check_leases_at = now + LEASES_EVERY;
@@ -236,14 +236,14 @@ impl ServedQueue {
     /// Moves the mark after a claim. `is_full` means that the claim reached its limit and may have left due jobs.
     pub(super) fn move_mark(&mut self, sent: &SentClaim, claim: &Claim, is_full: bool) {
         let reached = claim.last_due.earlier_by(SLACK);
-        if let Some(look) = sent.look {
-            self.late_looks.answered(look, sent.sent_at, claim.took);
+        if let Some(lookback) = sent.lookback {
+            self.lookbacks.answered(lookback, sent.sent_at, claim.took);
         }
         if is_full && !sent.request.due.is_empty() {
             self.announced.extend(&sent.request.due);
             self.claim_again();
         }
-        if sent.look.is_some() && is_full {
+        if sent.lookback.is_some() && is_full {
             // The late commit may have more jobs, so continue here, even if that moves the mark back.
             self.mark = reached;
         } else if sent.request.from <= self.mark {
@@ -275,7 +275,7 @@ impl ServedQueue {
     pub(super) fn end_scan(&mut self, pause: Option<Duration>) -> Option<Scan> {
         let timed = pause.map(|pause| (Instant::now() + pause, ScanReason::Fallback));
         let ended = self.scan.take();
-        let late = self.late_looks.next_at().zip(ended.map(|scan| scan.reason));
+        let late = self.lookbacks.next_at().zip(ended.map(|scan| scan.reason));
         // Another scan may have been requested since this one began.
         let requested = self.timed_scan.take();
         self.timed_scan = timed.into_iter().chain(late).chain(requested).min_by_key(|(at, _)| *at);
@@ -284,7 +284,7 @@ impl ServedQueue {
 
     /// Whether to claim once more before assuming that other workers hold the due jobs.
     pub(super) fn take_empty_claim_retry(&mut self) -> bool {
-        self.late_looks.request(Instant::now(), !self.late_looks.is_head_slow());
+        self.lookbacks.request(Instant::now(), !self.lookbacks.is_head_slow());
         self.scan.as_mut().is_some_and(|scan| !std::mem::replace(&mut scan.doubted, true))
     }
 

@@ -43,8 +43,8 @@ pub(super) struct SentClaim {
     pub pid: Option<i32>,
     pub reason: ScanReason,
     pub sent_at: Instant,
-    /// Index into `LateLooks` if the claim is a lookback.
-    pub look: Option<usize>,
+    /// Index into `Lookbacks` if the claim is a lookback.
+    pub lookback: Option<usize>,
 }
 
 /// Identifies a session within its slot, so that a response from an earlier session doesn't affect the current one.

@@ -96,7 +96,7 @@ impl Run {
         if self.served.iter().any(|s| s.debounce.is_due(now)) {
             // A wake-up scans all queues, so the next fallback scan can wait. But if claims from the head are slow,
             // only a fallback scan is guaranteed to send one.
-            if !self.served.iter().any(|served| served.late_looks.is_head_slow()) {
+            if !self.served.iter().any(|served| served.lookbacks.is_head_slow()) {
                 self.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
             }
             for served in &mut self.served {

@@ -14,7 +14,7 @@ use crate::program;
 use crate::support::{DEADLINE, queue::migrated, wait_until};
 use pgwake::config::keys::Key;
 use pgwake::model::*;
-use pgwake::record::{self, Writer};
+use pgwake::recording::{self, Writer};
 use pgwake::tui::state::lists::List;
 use pgwake::tui::state::playback::Playback;
 use pgwake::tui::state::{App, Msg, Setup, update};
@@ -105,7 +105,7 @@ fn a_recording_replays_to_the_same_screens_to_the_letter() {
         seen.push(looks(&app, fixtures::now_at(moment as f64 / 1e3)));
     }
     assert_eq!(next, events.len(), "the last moment is the last event's");
-    let recording = record::read(bytes.as_slice()).unwrap();
+    let recording = recording::read(bytes.as_slice()).unwrap();
     assert_eq!((&recording.events, &recording.broken), (&events, &None));
     let setup: Setup = serde_json::from_value(recording.about).unwrap();
     let mut playback = Playback::new(setup, recording.events);
@@ -288,7 +288,7 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, 0o600);
     run.quit();
     assert!(!fs::read_to_string(&path).unwrap().contains("MARKER"));
-    let whole = record::read(fs::read(&path).unwrap().as_slice()).unwrap();
+    let whole = recording::read(fs::read(&path).unwrap().as_slice()).unwrap();
     assert_eq!(whole.broken, None);
     assert!(whole.events.iter().any(|e| matches!(e.event, Event::Sample(_))));
     let mut again = Running::start(&args);

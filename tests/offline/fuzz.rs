@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use pgwake::postgres::{Conninfo, Options, Secret};
 use pgwake::queue::profile::{BUILTIN, Profile};
-use pgwake::record;
+use pgwake::recording;
 use pgwake::text::{
     clean, clean_block, fit, fit_middle, quote_conninfo, quote_literal, width, without_literals, wrap,
 };
@@ -316,7 +316,7 @@ proptest! {
     #[test]
     fn a_damaged_recording_is_read_up_to_the_damage_and_says_where_it_is(bytes in damaged_recording()) {
         let lines = bytes.iter().filter(|b| **b == b'\n').count() + 1;
-        match soon(|| record::read(bytes.as_slice())) {
+        match soon(|| recording::read(bytes.as_slice())) {
             Err(e) => is_a_line(&e.to_string())?,
             Ok(read) => {
                 prop_assert!(read.events.len() <= lines);
@@ -326,11 +326,11 @@ proptest! {
                 }
                 // what was read can be written, and reads the same
                 let mut again = Vec::new();
-                let mut writer = record::Writer::new(&mut again, &read.about).unwrap();
+                let mut writer = recording::Writer::new(&mut again, &read.about).unwrap();
                 for event in &read.events {
                     writer.write(event).unwrap();
                 }
-                let back = record::read(again.as_slice()).unwrap();
+                let back = recording::read(again.as_slice()).unwrap();
                 prop_assert_eq!(back.broken, None);
                 prop_assert_eq!(back.events.len(), read.events.len());
             }
@@ -339,10 +339,10 @@ proptest! {
 
     #[test]
     fn any_bytes_are_no_recording_or_a_broken_one(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
-        let read = record::read(bytes.as_slice());
+        let read = recording::read(bytes.as_slice());
         prop_assert!(read.is_err(), "{:?}", read);
         let behind = [b"{\"pgwake_recording\":1}\n", bytes.as_slice()].concat();
-        let read = record::read(behind.as_slice()).unwrap();
+        let read = recording::read(behind.as_slice()).unwrap();
         prop_assert_eq!(read.events.len(), 0);
         prop_assert_eq!(read.broken.is_none(), bytes.iter().all(|b| *b == b'\n'));
     }
@@ -365,9 +365,9 @@ impl std::io::Read for Endless {
 #[test]
 fn a_recording_that_is_one_endless_line_is_not_read_into_memory() {
     let endless = std::io::BufReader::new(Endless { given: 0 });
-    assert!(record::read(endless).is_err());
+    assert!(recording::read(endless).is_err());
     let head = std::io::Cursor::new(b"{\"pgwake_recording\":1}\n");
     let read =
-        record::read(std::io::BufReader::new(std::io::Read::chain(head, Endless { given: 0 }))).unwrap();
+        recording::read(std::io::BufReader::new(std::io::Read::chain(head, Endless { given: 0 }))).unwrap();
     assert!(read.broken.is_some_and(|why| why.starts_with("line 2: ")));
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 /// From the lowest to the highest. Modules of one layer don't know each other.
 const LAYERS: &[&[&str]] = &[
     &["model", "text"],
-    &["config", "record", "postgres"],
+    &["config", "recording", "postgres"],
     &["queue", "diagnosis"],
     &["sampler", "worker", "operations", "export"],
     &["doctor", "demo", "tui"],

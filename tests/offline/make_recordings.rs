@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use chrono::SubsecRound;
 use pgwake::demo::{Options, Server};
 use pgwake::model::*;
-use pgwake::record;
+use pgwake::recording;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use tokio_postgres::{Client, NoTls};
 
@@ -276,7 +276,7 @@ fn compose() {
 
 fn read(name: &str) -> Vec<Stamped> {
     let file = File::open(raw().join(name).with_extension("jsonl")).unwrap();
-    let recording = record::read(BufReader::new(file)).unwrap();
+    let recording = recording::read(BufReader::new(file)).unwrap();
     assert_eq!(recording.broken, None);
     let mut events = recording.events;
     if name == "calm" {
@@ -292,7 +292,7 @@ fn write(name: &str, events: &[Stamped]) {
     let mut setup = pgwake::tui::state::Setup::new("shop@db-1:5432/orders");
     setup.label = Some("PROD".into());
     setup.bar = Some("red".into());
-    let mut writer = record::Writer::new(BufWriter::new(File::create(&path).unwrap()), &setup).unwrap();
+    let mut writer = recording::Writer::new(BufWriter::new(File::create(&path).unwrap()), &setup).unwrap();
     for event in events {
         writer.write(event).unwrap();
     }

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use pgwake::cli::screenshot::{Picture, parse_size};
-use pgwake::record;
+use pgwake::recording;
 use pgwake::text::parse_time;
 use pgwake::tui::Themes;
 use serde::Deserialize;
@@ -79,7 +79,7 @@ fn draw_pictures() -> Vec<(String, String)> {
                 theme: theme.to_owned(),
                 at: entry.at.as_deref().map(|at| parse_time(at).unwrap()),
             };
-            let svg = picture.draw(record::read(recording.as_slice()).unwrap()).unwrap();
+            let svg = picture.draw(recording::read(recording.as_slice()).unwrap()).unwrap();
             out.push((format!("{}.svg", entry.name.replace('*', theme)), svg));
         }
     }
@@ -98,7 +98,7 @@ fn moving(entry: &Entry, recording: &[u8]) -> String {
             theme: "dark".to_owned(),
             at: Some(parse_time(&frame.at).unwrap()),
         };
-        let svg = picture.draw(record::read(recording).unwrap()).unwrap();
+        let svg = picture.draw(recording::read(recording).unwrap()).unwrap();
         let at = svg.find("<g transform").unwrap();
         let to = from + frame.seconds;
         let share = |seconds: f64| (seconds / total * 1e4).round() / 100.0;
@@ -154,7 +154,7 @@ fn the_recordings_are_small_whole_and_name_no_machine() {
         let path = folder("tests/recordings").join(&name);
         let bytes = fs::read(&path).unwrap();
         assert!(bytes.len() as u64 <= HEAVIEST, "{name}: {} kB", bytes.len() / 1024);
-        let read = record::read(bytes.as_slice()).unwrap();
+        let read = recording::read(bytes.as_slice()).unwrap();
         assert_eq!(read.broken, None, "{name}");
         let text = String::from_utf8(bytes).unwrap();
         for word in ["/tmp", "/home", "/root", "localhost", "127.0.0.1", "\"vm\""] {

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::worker::{DrillHandler, HandlerLog, RunningWorker, Worker, WorkerArgs};
 use super::{DemoError, Drill, DrillOptions, Report};
-use crate::demo::shared::SharedServer;
+use crate::demo::shared_server::SharedServer;
 use crate::postgres::{Conninfo, Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, NewJob, Queue, Tally};

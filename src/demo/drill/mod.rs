@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use super::shared::SharedServer;
+use super::shared_server::SharedServer;
 use super::{DemoError, Options};
 use crate::text::{clean, did_you_mean};
 pub use drills::{ALL, Drill};

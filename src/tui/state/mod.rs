@@ -45,7 +45,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::config::Keymap;
 use crate::config::keys::{Key, Scope};
-use crate::diagnosis::headline::{self, Diagnosis, Evidence};
+use crate::diagnosis::headline::{self, Diagnosis, Inputs};
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Finding, Judged};
 use crate::model::{Event, LinkState, Now, QueueFacts, Sample};
@@ -264,7 +264,7 @@ impl App {
     pub fn diagnosis(&self, now: Now) -> Diagnosis {
         let (world, nothing) = (self.world(), QueueState::default());
         let queue = self.queue().unwrap_or(&nothing);
-        headline::diagnose(&Evidence {
+        headline::diagnose(&Inputs {
             facts: self.finding_facts(now),
             alerts: &queue.alerts,
             series: &queue.series,

@@ -12,7 +12,7 @@ const SLOW: Duration = Duration::from_millis(1);
 
 /// A lookback: a claim that also takes jobs whose lease expired, and usually starts below the mark.
 #[derive(Debug)]
-struct Look {
+struct Lookback {
     /// How far below the mark the claim starts. `None` starts at the head of the due order.
     back: Option<Duration>,
     due: Option<Instant>,
@@ -24,20 +24,20 @@ struct Look {
 /// Lookbacks of increasing range. An old snapshot keeps dead index entries, so the lookback from the head can be slow.
 /// The shorter lookbacks find most late commits in the meantime.
 #[derive(Debug)]
-pub(super) struct LateLooks([Look; 4]);
+pub(super) struct Lookbacks([Lookback; 4]);
 
-impl LateLooks {
+impl Lookbacks {
     pub(super) fn new(now: Instant) -> Self {
         let backs = [Some(0), Some(10), Some(100), None].map(|back| back.map(Duration::from_secs));
-        Self(backs.map(|back| Look { back, due: None, not_before: now, took: Duration::ZERO }))
+        Self(backs.map(|back| Lookback { back, due: None, not_before: now, took: Duration::ZERO }))
     }
 
     /// Requests a lookback for expired leases and, with `below_mark`, the lookbacks for late commits. Each becomes due
     /// as soon as its rate limit (`SHARE`) allows.
     pub(super) fn request(&mut self, now: Instant, below_mark: bool) {
-        let looks = if below_mark { 4 } else { 1 };
-        for look in &mut self.0[..looks] {
-            look.due.get_or_insert(now.max(look.not_before));
+        let lookbacks = if below_mark { 4 } else { 1 };
+        for lookback in &mut self.0[..lookbacks] {
+            lookback.due.get_or_insert(now.max(lookback.not_before));
         }
     }
 
@@ -47,20 +47,20 @@ impl LateLooks {
     }
 
     pub(super) fn next_at(&self) -> Option<Instant> {
-        self.0.iter().filter_map(|look| look.due).min()
+        self.0.iter().filter_map(|lookback| lookback.due).min()
     }
 
     /// Starts the longest lookback that is due, which covers the shorter ones. Returns its index and start position.
     pub(super) fn start(&mut self, now: Instant, mark: Mark) -> Option<(usize, Mark)> {
-        let furthest = self.0.iter().rposition(|look| look.due.is_some_and(|at| at <= now))?;
-        self.0[..=furthest].iter_mut().for_each(|look| look.due = None);
+        let furthest = self.0.iter().rposition(|lookback| lookback.due.is_some_and(|at| at <= now))?;
+        self.0[..=furthest].iter_mut().for_each(|lookback| lookback.due = None);
         Some((furthest, self.0[furthest].back.map_or(Mark::HEAD, |back| mark.earlier_by(back))))
     }
 
-    pub(super) fn answered(&mut self, look: usize, sent_at: Instant, took: Duration) {
-        let look = &mut self.0[look];
-        look.took = took;
-        look.not_before = sent_at + took * SHARE;
+    pub(super) fn answered(&mut self, lookback: usize, sent_at: Instant, took: Duration) {
+        let lookback = &mut self.0[lookback];
+        lookback.took = took;
+        lookback.not_before = sent_at + took * SHARE;
     }
 
     /// Whether the last lookback from the head was slow. If so, scans start at the mark, so that new jobs don't wait.
