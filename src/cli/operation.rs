@@ -23,7 +23,7 @@ pub struct OperationArgs {
     /// Ids of the jobs.
     #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "older_than"])]
     pub ids: Vec<String>,
-    /// All jobs in the right state. For release: those whose lease has expired.
+    /// All eligible jobs: failed (retry), ready or scheduled (give-up), scheduled (run-now), or with an expired lease (release).
     #[arg(long)]
     pub all: bool,
     /// Release all jobs whose lease has expired.

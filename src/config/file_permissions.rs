@@ -34,7 +34,7 @@ pub fn others_may_change(path: &Path) -> io::Result<Option<String>> {
     Ok(is_open.then(|| format!("other users can write to {}", path.display())))
 }
 
-/// If pgwake runs as the root user, fails when other users could have created `path` or could redirect it elsewhere.
+/// Fails if another user could have created `path` or could redirect it. Checked only when running as root.
 fn ensure_not_redirected(path: &Path) -> io::Result<()> {
     let path = std::path::absolute(path)?;
     let existing = path.ancestors().find(|p| fs::symlink_metadata(p).is_ok());
@@ -50,7 +50,7 @@ pub fn create_file(path: &Path, mode: u32, may_replace: bool) -> io::Result<File
     ensure_not_redirected(path)?;
     let mut options = File::options();
     options.write(true).mode(mode);
-    // `create_new` fails if somebody else creates the file after this check
+    // A missing file needs `create_new`, so that we never open one that was planted after this check.
     let is_new = !may_replace || fs::symlink_metadata(path).is_err();
     if is_new { options.create_new(true) } else { options.truncate(true) }.open(path)
 }
@@ -63,8 +63,7 @@ pub fn state_file(name: &str) -> Option<PathBuf> {
 
 /// Opens or creates a log file that only this user can read.
 ///
-/// Fails if pgwake runs as the root user and other users can change the folder. They could then
-/// redirect the writes to another file.
+/// Fails if pgwake runs as the root user and other users can change the folder.
 pub fn open_private_log(path: &Path) -> io::Result<File> {
     if let Some(folder) = path.parent() {
         ensure_not_redirected(folder).map_err(|e| {

@@ -113,7 +113,7 @@ pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding
 fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
     let found = problems(facts, alerts);
     let (finding, judged) = found.first()?;
-    // After a switchover, the problem of the old primary is over.
+    // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
     if let Some(why) = judged.verdict.gap().filter(|why| *why != Trouble::ONLY_PRIMARY) {
         let detail = format!("this may still be true, but can't be checked: {why}");
         return Some(answer(finding.name, finding.level, finding.title, detail));
@@ -130,18 +130,13 @@ fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
 fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
     let s = facts.sample;
     let ready = &s.counts.ready;
+    let unknown = |detail: String| answer("unknown", Level::Unknown, "unknown", detail);
     let (Some(waiting), Some(text)) = (ready.current(), quantity(ready)) else {
         let why = ready.trouble().map_or_else(|| "not read yet".to_owned(), ToString::to_string);
-        return answer(
-            "unknown",
-            Level::Unknown,
-            "unknown",
-            format!("ready jobs could not be counted: {why}"),
-        );
+        return unknown(format!("ready jobs could not be counted: {why}"));
     };
     if s.evidence.row_security.current() == Some(&true) {
-        let detail = format!("{text} ready that this role may see: row security may hide others");
-        return answer("unknown", Level::Unknown, "unknown", detail);
+        return unknown(format!("{text} ready that this role may see: row security may hide others"));
     }
     let (arrived, done) = (e.series.rate(Curve::Arrived, e.mono), e.series.rate(Curve::Done, e.mono));
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
@@ -150,7 +145,7 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
     let fails = |failed: &f64| {
         failed * FORECAST_SPAN.as_secs_f64() >= MIN_FAILURES && mean(Curve::Done) == Some(0.0)
     };
-    // Workers that send no heartbeats may be finishing jobs successfully.
+    // Say "every job fails" only if all lease holders send heartbeats. A silent worker might be succeeding.
     let all_report = s.holders.current().is_some_and(|all| all.iter().all(|h| h.heartbeat.is_some()));
     if let Some(failed) = mean(Curve::Failed).filter(fails).filter(|_| all_report)
         && e.series.length(e.mono) >= FORECAST_SPAN
@@ -180,8 +175,7 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
     let oldest = &s.vitals.oldest_ready;
     if !oldest.is_current() && done.is_none_or(|done| done <= 0.0) {
         let why = oldest.trouble().map_or_else(|| "not read yet".to_owned(), ToString::to_string);
-        let detail = format!("{text} ready, and for how long is unknown: {why} · {rates}");
-        return answer("unknown", Level::Unknown, "unknown", detail);
+        return unknown(format!("{text} ready, wait time unknown: {why} · {rates}"));
     }
     if facts.oldest() >= WAITS && done.is_none_or(|done| done <= 0.0) {
         return answer("waiting", Level::Unknown, "waiting", format!("{} · {rates}", facts.waiting()));

@@ -35,8 +35,8 @@ pub fn document(keys: &Keymap) -> String {
     let list = keys.binding(Action::Alerts).map(Binding::keys_text).unwrap_or_default();
     let mut out = format!(
         "# Runbooks\n\n\
-         The steps for each alert. The **fallback scan** in them is a worker's regular search of the table, which also finds jobs \
-         without a wake-up. To cancel statements or end sessions of other users, your role needs `pg_signal_backend`.\n\n\
+         The steps for each alert. Some mention the **fallback scan**: workers poll the table, so they find jobs even if no \
+         wake-up arrives. To cancel statements or end sessions of other users, your role needs `pg_signal_backend`.\n\n\
          In the dashboard, press `{list}` and then Enter. `pgwake runbook NAME` prints one.\n",
     );
     for alert in FINDINGS {

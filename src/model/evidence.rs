@@ -47,7 +47,7 @@ pub struct TableLock {
     pub query: Option<String>,
 }
 
-/// Claims lock rows for a moment. A lock that lasts this many seconds has another cause.
+/// A row lock this many seconds old is too old to belong to a claim.
 const LASTS: f64 = 2.0;
 
 impl TableLock {
@@ -115,9 +115,9 @@ impl Hidden {
 #[serde(default)]
 pub struct Evidence {
     pub table_locks: Reading<Vec<TableLock>>,
-    /// Read only while jobs stay due.
+    /// Checked in the first pass, and then only while jobs are waiting.
     pub locked_rows: Reading<LockedRows>,
-    /// Growth of the notification queue over the last half minute, as a share per second.
+    /// Growth of the notification queue over the last half minute, as a fraction of its capacity per second.
     pub queue_growth: Reading<f64>,
     /// Whether row security hides rows from this role, so that counts may be too low.
     pub row_security: Reading<bool>,
@@ -147,7 +147,7 @@ impl Evidence {
     /// Seconds until the notification queue is full at the current growth rate.
     pub fn full_in(&self, usage: f64) -> Option<f64> {
         let growth = *self.queue_growth.current()?;
-        // One more page now and then isn't a trend.
+        // Usage rises a page at a time, so tiny growth rates are ignored.
         (growth > 1e-7).then(|| (1.0 - usage).max(0.0) / growth)
     }
 }

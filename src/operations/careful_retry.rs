@@ -57,7 +57,7 @@ pub(super) async fn retry(
         let (batch, later) = rest.split_at(size.min(rest.len()));
         (rest, size) = (later, (size * GROWTH).min(LARGEST));
         if let Err(e) = progress.run(session, queue, change, batch, stopper, sink).await {
-            progress.stopped = Some(format!("it failed: {}", e.details()));
+            progress.stopped = Some(format!("stopped by an error: {}", e.details()));
         }
     }
     (progress.stopped.is_none() && progress.failed + progress.skipped == 0, progress.text())

@@ -114,7 +114,7 @@ impl Session {
         let row = self.query_one(BACKEND_INFO, &[]).await?;
         self.pid = row.get(0);
         self.settings.shared = row.get(1);
-        // pg_catalog comes first, because trusted triggers use built-in names without schema-qualifying them.
+        // Saves the search_path that triggers run with. pg_catalog comes first, so that nothing can shadow a built-in.
         let own = row.field::<Option<String>>(2)?.filter(|path| !path.is_empty());
         let usual_path: Vec<String> = [Some("pg_catalog".to_owned()), own].into_iter().flatten().collect();
         let usual_path = quote_literal(&usual_path.join(", "));
@@ -214,14 +214,13 @@ impl Session {
         params: &[Param<'_>],
     ) -> Result<Option<Statement>, tokio_postgres::Error> {
         let Some(plans) = &self.plans else { return Ok(None) };
-        let plans = || plans.lock();
-        let known = plans().get(sql).cloned();
+        let known = plans.lock().get(sql).cloned();
         if known.is_some() {
             return Ok(known);
         }
         let types: Vec<Type> = params.iter().map(|(_, of)| of.clone()).collect();
         let plan = self.client.prepare_typed(sql, &types).await?;
-        plans().insert(sql.to_owned(), plan.clone());
+        plans.lock().insert(sql.to_owned(), plan.clone());
         Ok(Some(plan))
     }
 

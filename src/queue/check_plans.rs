@@ -66,7 +66,7 @@ fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
 const PASS: &[&str] = &["counts", "oldest_ready", "next_scheduled", "leases", "locked_rows"];
 
 impl Queue {
-    /// Explains all statements of the queue.
+    /// Explains the queue's statements, except those of workers.
     ///
     /// Fails only if the session is lost. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {

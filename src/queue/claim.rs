@@ -18,14 +18,14 @@ pub struct Job {
     pub queue: String,
     /// Id as text, whatever its type.
     pub id: String,
-    /// Unique per job and stable across attempts, so that receivers can apply a job only once. If the table has no such
+    /// Unique per job and stable across attempts, so that receivers can apply a job only once. If the table has no key
     /// column, the key is built from the queue's name and the id, and may not be unique across databases.
     pub idempotency_key: String,
     /// Identifies this claim, so that only its worker can finish the job.
     pub token: String,
     /// Type or topic.
     pub job_type: String,
-    /// JSON text as stored, not cleaned.
+    /// Raw JSON text, not sanitized for display.
     pub payload: String,
     /// Whether the payload was too large to be sent with the claim. A worker fetches it with [`Queue::payload`] before its
     /// handler gets the job.
@@ -44,7 +44,7 @@ pub struct Job {
     pub was_expired: bool,
     /// Whether the job was scheduled or is a retry, so that no wake-up announced it.
     pub timed: bool,
-    /// The reason for the worker's scan; `None` if no worker claimed it.
+    /// Why the scan that found this job began. `None` if the job was claimed directly through `Queue`.
     pub reason: Option<ScanReason>,
 }
 
@@ -178,8 +178,8 @@ pub enum Earliest {
 const STANDSTILL: Duration = Duration::from_secs(30);
 
 impl Queue {
-    /// If the server refuses, nothing is claimed. If the session is lost, the server may have claimed jobs or may still do so:
-    /// see [`Queue::undo_claim`].
+    /// Claims up to `request.limit` due jobs, or none if the server refuses. If the session is lost, the server may
+    /// have claimed jobs or may still do so: see [`Queue::undo_claim`].
     pub async fn claim_request(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
         let skipped = self.inner.refused.ids();
         let skipped: Vec<&str> = skipped.iter().map(String::as_str).collect();
@@ -242,7 +242,7 @@ impl Queue {
                 payload: text(3).unwrap_or_default(),
                 is_payload_missing: line.is_true(14),
                 key: text(4),
-                // A count of claims includes this attempt, a count of failures doesn't.
+                // If the table counts failures rather than claims, add 1 for this attempt.
                 attempt: match self.inner.profile.attempts_count {
                     super::profile::AttemptsCount::Claims => attempts,
                     super::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),

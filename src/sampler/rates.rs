@@ -1,8 +1,7 @@
 //! Calculates jobs per second from the difference between two passes.
 //!
-//! New jobs are counted by the id sequence. Finished jobs are derived from the new and remaining jobs if all counts are
-//! exact, and from the workers' counters if they report. Both rates are estimates, because a rolled-back insert also
-//! uses up an id.
+//! New jobs are counted by the id sequence. Finished jobs = new jobs + the drop in remaining jobs, which needs exact
+//! counts. The workers' counters give a second figure. Rates are estimates, because a rolled-back insert also uses an id.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,10 +9,10 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::{Counters, Flow, Reading, Trouble, WorkerRow};
 
-/// Period for the share of successful claims and of jobs found by the fallback scan.
+/// The workers' counters are summed over this period.
 const WINDOW: TimeDelta = TimeDelta::seconds(60);
 
-/// Period for the rate of finished jobs. Separate statements count the jobs, so the difference between two passes is inexact.
+/// The rate of finished jobs is averaged over this period, because the counts aren't all read at the same instant.
 pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
 
 #[derive(Clone, Debug, PartialEq)]
@@ -27,7 +26,6 @@ pub(super) struct JobCounts {
 /// Calculates new, finished and failed jobs per second. `earlier` has the counts within [`DONE_WINDOW`], oldest first.
 pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &WorkerRates) -> Flow {
     let last = earlier.last();
-    let unknown = |t: Trouble| Reading::unknown(t);
     let first = || Trouble::NotApplicable("needs a second sample".to_owned());
     let arrived_since = |then: Option<&JobCounts>| match (&now.arrived, then.map(|then| &then.arrived)) {
         (Err(t), _) => Err(t.clone()),
@@ -38,9 +36,8 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
     let seconds = last.map(|l| (now.at - l.at).as_seconds_f64()).filter(|s| *s > 0.0);
     let per_second = |n: i64| match seconds {
         Some(s) if n >= 0 => Reading::estimate(n as f64 / s, now.at),
-        // the sequence was reset
-        Some(_) => unknown(Trouble::NotApplicable("counter reset".to_owned())),
-        None => unknown(first()),
+        Some(_) => Reading::unknown(Trouble::NotApplicable("counter reset".to_owned())),
+        None => Reading::unknown(first()),
     };
     let balance = earlier.iter().find(|then| then.left.is_some()).and_then(|then| {
         let came = arrived_since(Some(then)).ok().filter(|came| *came >= 0)?;
@@ -51,20 +48,20 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
     let done = match (balance, reported.done) {
         (Some(counted), Some(reported)) => Reading::estimate(counted.min(reported), now.at),
         (Some(rate), None) | (None, Some(rate)) => Reading::estimate(rate, now.at),
-        _ if last.is_none() => unknown(first()),
-        _ => unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
+        _ if last.is_none() => Reading::unknown(first()),
+        _ => Reading::unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
             Trouble::NotApplicable("too many jobs to count, and no worker reports".to_owned())
         })),
     };
     Flow {
         arrived: match arrived {
             Ok(n) => per_second(n),
-            Err(t) => unknown(t),
+            Err(t) => Reading::unknown(t),
         },
         done,
         failed: match reported.failed {
             Some(rate) => Reading::estimate(rate, now.at),
-            None => unknown(Trouble::NotApplicable("no worker reports".to_owned())),
+            None => Reading::unknown(Trouble::NotApplicable("no worker reports".to_owned())),
         },
     }
 }
@@ -159,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn new_jobs_that_did_not_stay_were_finished() {
+    fn done_is_arrivals_plus_the_drop_in_backlog() {
         let f =
             calculate_flow(&[counts(0, 100, Some(50))], &counts(2, 140, Some(30)), &WorkerRates::default());
         assert_eq!(f.arrived.current(), Some(&20.0));

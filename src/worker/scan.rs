@@ -19,12 +19,11 @@ use crate::queue::{Claim, Mark, Queue};
 
 /// The mark trails the last claimed due time by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
-/// How often head checks include lease expiries while an old snapshot makes that slow.
+/// An old snapshot makes it slow to find the next lease expiry. Head checks then look for it at most this often.
 const LEASES_EVERY: Duration = Duration::from_secs(2);
 /// Maximum number of announced due times to keep between two claims. A transaction usually announces one.
 const MOST_DUE_TIMES: usize = 10_000;
 
-/// A series of claims that drains a queue until no job is due.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Scan {
     pub reason: ScanReason,
@@ -72,15 +71,15 @@ pub(super) struct ServedQueue {
     pub locked_until: Option<Instant>,
     /// PostgreSQL refuses claims with an error that retrying won't fix.
     pub claims_refused: bool,
-    /// Done jobs are deleted at once, unless PostgreSQL has refused that.
+    /// Whether to delete jobs as soon as they are done. Turned off if PostgreSQL refuses the delete.
     pub deletes_done: bool,
     mark: Mark,
     pub lookbacks: Lookbacks,
-    /// When a head check should next include lease expiries, while an old snapshot makes that slow.
+    /// Slow head checks skip lease expiries until this time.
     pub(super) check_leases_at: Instant,
     /// Due times that wake-ups have announced since the last claim.
     announced: Vec<f64>,
-    /// Since the last scan began, a wake-up arrived whose due times aren't all in `announced`.
+    /// `announced` is incomplete: a wake-up lacked due times or was dropped, or the list was full.
     is_due_unknown: bool,
 }
 
@@ -129,7 +128,7 @@ impl ServedQueue {
         }
         self.timed_scan = None;
         self.unfinished = false;
-        // Skip slow lookbacks for late commits if the wake-ups announced all due times.
+        // Look for late commits only if some due times are unknown, or if looking is cheap.
         let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.lookbacks.is_head_slow();
         self.lookbacks.request(now, is_worth_it);
         match &mut self.scan {
@@ -151,7 +150,6 @@ impl ServedQueue {
         }
     }
 
-    /// Begins a scan that must end with a claim from the head.
     pub(super) fn begin_thorough_scan(&mut self, reason: ScanReason, now: Instant) {
         self.begin_scan(reason, now);
         self.lookbacks.request_head(now);
@@ -244,7 +242,7 @@ impl ServedQueue {
             self.claim_again();
         }
         if sent.lookback.is_some() && is_full {
-            // The late commit may have more jobs, so continue here, even if that moves the mark back.
+            // The lookback hit its limit, so more jobs may follow. Move the mark to where it stopped, even backwards.
             self.mark = reached;
         } else if sent.request.from <= self.mark {
             self.mark = self.mark.max(reached);
@@ -307,7 +305,7 @@ impl ServedQueue {
     }
 }
 
-/// Merges `more` into a scan's reason. A reconnect overrides any reason, a wake-up only [`ScanReason::Fallback`].
+/// `Reconnect` replaces any reason. `Notify` replaces `Fallback`. Otherwise the reason stays.
 fn stronger(reason: ScanReason, more: ScanReason) -> ScanReason {
     let is_announced = reason == ScanReason::Fallback && more == ScanReason::Notify;
     if more == ScanReason::Reconnect || is_announced { more } else { reason }

@@ -197,7 +197,7 @@ fn a_runbook_is_printed_for_a_pipe_with_ones_own_keys() {
     let own = run(&["runbook", "no-worker", "--config", file.to_str().unwrap()], &[], "");
     assert!(own.out.contains("Press `F4` (workers)"), "{own:?}");
     let all = run(&["runbook"], bare, "");
-    assert!(all.out.starts_with("# Runbooks\n") && all.out.contains("## Recovery is slow"), "{all:?}");
+    assert!(all.out.starts_with("# Runbooks\n") && all.out.contains("## Reconnecting is slow"), "{all:?}");
     fails(&run(&["runbook", "no-wroker"], bare, ""), 2, &["no-wroker", "no-worker"]);
 }
 

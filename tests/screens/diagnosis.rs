@@ -352,7 +352,7 @@ fn waiting_jobs_of_unknown_age_are_not_called_healthy() {
         unreported(t, s);
         s.vitals.oldest_ready = Reading::unknown(Trouble::TimedOut);
     });
-    expect(&app, "unknown", Level::Unknown, "for how long is unknown");
+    expect(&app, "unknown", Level::Unknown, "wait time unknown");
 }
 
 #[test]

@@ -45,7 +45,7 @@ Environment variables:
   PGHOST, PGUSER …  where to connect, as for psql
   PGWAKE_CONFIG     configuration file, unless --config is given
   PGWAKE_THEME      theme, unless --theme is given
-  PGWAKE_LOG        level of the log file, such as debug; without it, there is none
+  PGWAKE_LOG        log level, such as debug; if unset, no log file is written
   NO_COLOR          if this isn't empty, the screen has no colours";
 
 const CONNECTION: &str = "Connection options";

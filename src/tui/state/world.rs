@@ -25,8 +25,7 @@ pub struct QueueState {
     pub series: Series,
     pub steps: Steps,
     pub alerts: QueueAlerts,
-    /// For each worker, the longest remaining time seen on its next lease to expire, in seconds. The worker's expiry
-    /// bar uses this value as 100%.
+    /// The 100% value of each worker's expiry bar: the most seconds until its next lease expiry seen so far.
     pub longest_leases: HashMap<String, f64>,
     /// Wake-ups received on this queue's channels since the newest sample.
     pub(super) heard: u64,
@@ -55,9 +54,7 @@ impl QueueState {
         let known = |h: &Holder| self.longest_leases.get(&h.name).copied().unwrap_or(0.0);
         let holders = sample.holders.value().into_iter().flatten();
         self.longest_leases = holders.map(|h| (h.name.clone(), left(h).max(known(h)))).collect();
-        let before = self.sample.take().map(|(before, _)| before);
-        self.sample = Some((sample, at));
-        before
+        self.sample.replace((sample, at)).map(|(before, _)| before)
     }
 
     /// The input for evaluating findings. `None` before the first sample.
