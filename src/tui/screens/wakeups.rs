@@ -11,6 +11,7 @@ use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::steps::{Cell, JOB_EVERY, Line};
 use crate::tui::widgets::chart::spark;
+use crate::tui::widgets::reading::empty_list;
 use crate::tui::widgets::rows::{Rows, push_wrapped};
 use crate::tui::{Role, Ui};
 
@@ -122,11 +123,10 @@ fn why_no_steps(ui: Ui<'_>) -> String {
             "Workers of {library} don't report their steps. Below are its wake-ups and waiting jobs."
         );
     }
-    let text = match ui.app.workers().iter().any(|w| w.row.is_some()) {
-        true => "No job has finished since this screen was opened. Workers report here within 5 s.",
-        false => "No pgwake worker is reporting on this queue.",
-    };
-    text.to_owned()
+    if ui.app.workers().iter().any(|w| w.row.is_some()) {
+        return "No job has finished since this screen was opened. Workers report here within 5 s.".into();
+    }
+    empty_list(ui.app.sample().map(|s| &s.workers), "No pgwake worker is reporting on this queue.").0
 }
 
 /// Time boundaries of the columns, oldest first. They are multiples of `COLUMN`, so that the timelines scroll evenly.
