@@ -258,3 +258,25 @@ fn the_list_of_alerts_shows_the_queue_that_has_one() {
     assert_eq!(app.queue().unwrap().name, "outbox");
     assert!(text(&app, END as f64, 80, 24).contains("firing"));
 }
+
+#[test]
+fn a_runbook_describes_its_problem_only_while_the_problem_exists() {
+    let mut app = connected(setup());
+    let sample = |t, read_only| {
+        let Event::Sample(mut sample) = late(t, 0.0) else { unreachable!() };
+        sample.evidence.read_only = Reading::exact(read_only, sample.taken_at);
+        Event::Sample(sample)
+    };
+    send(&mut app, 1.0, sample(1, false));
+    press(&mut app, Key::Char('!'));
+    for _ in 0..find("read-only").unwrap().0 {
+        press(&mut app, Key::Down);
+    }
+    press(&mut app, Key::Enter);
+    let problem = "│ default_transaction_read_only is on";
+    let shown = text(&app, 1.0, 120, 50);
+    assert!(shown.contains("ok: writable") && !shown.contains(problem), "{shown}");
+    send(&mut app, 2.0, sample(2, true));
+    let shown = text(&app, 2.0, 120, 50);
+    assert!(shown.contains(problem), "{shown}");
+}

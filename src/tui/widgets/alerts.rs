@@ -83,7 +83,7 @@ fn line(
 pub(super) fn runbook(ui: Ui<'_>, alert: &Finding, top: usize, cells: usize, room: usize) -> Rows {
     let judged = ui.app.finding_facts(ui.now).map(|facts| alert.judge(facts));
     let mut rows = vec![state_row(ui, alert, judged.as_ref())];
-    if let Some(judged) = judged.filter(|judged| judged.verdict.gap().is_none()) {
+    if let Some(judged) = judged.filter(|judged| judged.verdict == Verdict::Bad) {
         push_wrapped(ui, &mut rows, &judged.detail, Role::Text, cells);
     }
     // the frame shows the title
