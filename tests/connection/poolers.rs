@@ -278,7 +278,7 @@ async fn a_listen_session_that_leads_elsewhere_is_deaf_and_says_where_it_is() {
         .unwrap();
     for (listen, why) in [
         (other.conninfo().to_owned(), format!("database {}", other.name)),
-        (elsewhere.conninfo(&db.name), "another server".to_owned()),
+        (elsewhere.conninfo(&db.name), "a different server".to_owned()),
     ] {
         let mut listening = Listening::start(listen_config(db.conninfo(), &listen));
         listening.state("polling only", |s| matches!(s, ListenState::Off)).await;

@@ -298,8 +298,8 @@ async fn a_profile_that_does_not_say_when_jobs_were_done_is_refused_at_the_start
     for (from, to, says) in [
         ("finished_at = \"finished_at\"\n", "", "no finished_at and no done_at"),
         ("created_at = \"created_at\"\n", "", "no created_at"),
-        ("done = \"done\"", "done = \"failed\"", "the state done"),
-        ("done = \"done\"", "done = \"\"", "the state done"),
+        ("done = \"done\"", "done = \"failed\"", "no distinct status for done jobs"),
+        ("done = \"done\"", "done = \"\"", "no distinct status for done jobs"),
     ] {
         assert!(text.contains(from));
         let profiles = vec![Profile::parse(&text.replace(from, to), "mine").unwrap()];
