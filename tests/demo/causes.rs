@@ -125,9 +125,17 @@ impl Watched {
 
     /// All three name the cause: the headline within the limit, `status` and `check` at the first run after it.
     async fn names(&mut self, name: &str, limit: Duration, code: i32) {
+        self.headline_names(name, limit).await;
+        self.commands_name(name, code);
+    }
+
+    async fn headline_names(&mut self, name: &str, limit: Duration) {
         let took = self.wait_for(name, limit + SECOND).await;
         println!("{name}: {:.1} s, limit {:.0} s", took.as_secs_f64(), limit.as_secs_f64());
         assert!(took <= limit, "{name} after {took:?}");
+    }
+
+    fn commands_name(&self, name: &str, code: i32) {
         let queue = self.sampler.queues()[0].name().to_owned();
         let status = run(&["status", "--json", "--profile", &queue, &self.conninfo], &[], "");
         let status: serde_json::Value = serde_json::from_str(&status.out).unwrap();
@@ -135,6 +143,22 @@ impl Watched {
         let check = run(&["check", "--profile", &queue, &self.conninfo], &[], "");
         assert!(check.code == code && check.out.contains(find(name).unwrap().1.title), "{check:?}");
     }
+}
+
+/// Also waits for the workers' backends, which may still commit a claim or a heartbeat.
+async fn kill_workers(demo: &Demo, client: &Client) {
+    demo.inject(Fault::KillWorkers).await.unwrap();
+    let backends = "select count(*) from pg_stat_activity where application_name like 'pgwake/work%'";
+    wait_until("no worker is connected", DEADLINE, async || {
+        (number(client, backends).await == 0).then_some(())
+    })
+    .await;
+}
+
+async fn until_jobs_wait(client: &Client) {
+    let waits =
+        "select count(*) from pgwake.jobs where status = 'ready' and run_at < now() - interval '3 s'";
+    wait_until("jobs wait", DEADLINE, async || (number(client, waits).await > 0).then_some(())).await;
 }
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -151,15 +175,13 @@ async fn every_worker_was_killed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_worker_has_ever_run() {
     let (demo, mut queue) = Watched::demo().await;
-    demo.inject(Fault::KillWorkers).await.unwrap();
     let client = queue.client().await;
+    kill_workers(&demo, &client).await;
     let forget = "delete from pgwake.workers; update pgwake.jobs set status = 'ready', locked_by = null,
                   locked_until = null, lease_token = null where status = 'running'";
     client.batch_execute(forget).await.unwrap();
     // Producers stay busy. A dashboard that starts later sees it at its first sample.
-    let waits =
-        "select count(*) from pgwake.jobs where status = 'ready' and run_at < now() - interval '3 s'";
-    wait_until("jobs wait", DEADLINE, async || (number(&client, waits).await > 0).then_some(())).await;
+    until_jobs_wait(&client).await;
     queue = Watched::start(&queue.conninfo).await;
     queue.names("no-worker", SECOND, CRITICAL).await;
 }
@@ -183,7 +205,16 @@ async fn the_table_is_locked() {
 async fn wake_ups_are_muted() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::MuteWakeups).await.unwrap();
-    queue.names("wake-ups-missing", 4 * SECOND, WARNING).await;
+    queue.headline_names("wake-ups-missing", 4 * SECOND).await;
+    // Retries and scheduled jobs from before make workers scan, and then no job waits while a command watches.
+    // New workers on an empty table have no such timers.
+    let client = queue.client().await;
+    kill_workers(&demo, &client).await;
+    sql(&client, "delete from pgwake.jobs").await;
+    // The same fault starts the workers again.
+    demo.inject(Fault::KillWorkers).await.unwrap();
+    until_jobs_wait(&client).await;
+    queue.commands_name("wake-ups-missing", WARNING);
 }
 
 #[tokio::test(flavor = "multi_thread")]
