@@ -42,7 +42,14 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
     let balance = earlier.iter().find(|then| then.left.is_some()).and_then(|then| {
         let came = arrived_since(Some(then)).ok().filter(|came| *came >= 0)?;
         let seconds = Some((now.at - then.at).as_seconds_f64()).filter(|s| *s > 0.0)?;
-        Some((came + then.left? - now.left?).max(0) as f64 / seconds)
+        let finished = came + then.left? - now.left?;
+        // An uncommitted insert has used its ids but isn't counted yet, so it looks like finished jobs. In a growing
+        // queue where nothing had finished, the next pass has to confirm them.
+        let was_stalled = last
+            .filter(|last| last.at > then.at)
+            .and_then(|last| Some(came - arrived.as_ref().ok()? <= last.left? - then.left?));
+        let is_unconfirmed = was_stalled == Some(true) && now.left > then.left;
+        Some(if is_unconfirmed { 0.0 } else { finished.max(0) as f64 / seconds })
     });
     // Use the lower rate: a rolled-back insert looks like a finished job, and worker reports lag by a few seconds.
     let done = match (balance, reported.done) {
@@ -54,10 +61,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         })),
     };
     Flow {
-        arrived: match arrived {
-            Ok(n) => per_second(n),
-            Err(t) => Reading::unknown(t),
-        },
+        arrived: arrived.map_or_else(Reading::unknown, per_second),
         done,
         failed: match reported.failed {
             Some(rate) => Reading::estimate(rate, now.at),

@@ -142,3 +142,20 @@ async fn a_slow_network_is_no_load_and_the_figures_stay_fresh() {
     assert_eq!(u128::from(backlog.interval_ms), Sampling::default().slow_interval.as_millis());
     waits.abort();
 }
+
+#[tokio::test]
+async fn jobs_that_are_still_being_added_do_not_count_as_done() {
+    let db = migrated().await;
+    let producer = db.connect().await;
+    let add = "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 10)";
+    let mut sampler = Sampler::connect(Setup::new(conninfo(db.conninfo()))).await.unwrap();
+    let mut done = async || sampler.sample().await.unwrap()[0].flow.done.current().copied();
+    for _ in 0..2 {
+        done().await;
+        run(&producer, add).await;
+    }
+    run(&producer, &format!("begin; {add}")).await;
+    assert_eq!(done().await, Some(0.0), "their ids are used, but nobody can see them yet");
+    run(&producer, "commit; update pgwake.jobs set status = 'done', finished_at = now()").await;
+    assert!(done().await > Some(0.0));
+}
