@@ -21,7 +21,7 @@ use crate::demo::Demo;
 use crate::model::Sink;
 use crate::operations::{Operator, audit_path};
 use crate::postgres::{ListenConfig, Listener};
-use crate::sampler::{self, Feed, Sampler, SlowSampler};
+use crate::sampler::{self, EventBuffer, Sampler, SlowSampler};
 use crate::tui::state;
 use crate::worker;
 
@@ -95,7 +95,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
     };
     setup.runs = handler.as_ref().and_then(JobHandler::exec).map(worker::Exec::command_line);
     setup.utc_offset_s = event_loop::utc_offset_s();
-    let feed = Arc::new(Feed::default());
+    let events = Arc::new(EventBuffer::default());
     let network = Network {
         sampler,
         handler,
@@ -103,7 +103,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         demo: None,
         watch: args.record.is_some(),
     };
-    run_dashboard(setup, options, network, feed, args.record.as_deref())
+    run_dashboard(setup, options, network, events, args.record.as_deref())
 }
 
 const NO_HANDLER: &str = "For real work: command = [\"./job\", \"--flag\"] in [worker] of the configuration file. For practice: \
@@ -123,7 +123,7 @@ pub(super) fn run_dashboard(
     setup: state::Setup,
     mut options: ScreenOptions,
     network: Network,
-    feed: Arc<Feed>,
+    events: Arc<EventBuffer>,
     record: Option<&Path>,
 ) -> Outcome {
     // Install the panic hook before any other thread starts, so that no panic message is printed over the screen.
@@ -134,7 +134,7 @@ pub(super) fn run_dashboard(
     let commands = network.handler.as_ref().and_then(JobHandler::exec).cloned();
     let (requests, pauses) = mpsc::unbounded_channel();
     options.pause = Some(Pause { requests, commands: commands.clone() });
-    let sink: Arc<dyn Sink> = feed.clone();
+    let sink: Arc<dyn Sink> = events.clone();
     let network_runtime = runtime()?;
     // If the first connection fails, the error is printed instead of a screen.
     let connected = match network_runtime.block_on(connect(&network.sampler, &sink)) {
@@ -146,7 +146,7 @@ pub(super) fn run_dashboard(
     };
     // Create the file only after connecting: a trust prompt reruns the command, and the file must not exist then.
     if let Some(path) = record {
-        options.recorder = Some(recorder::start_recording(path, &setup, feed.clone())?);
+        options.recorder = Some(recorder::start_recording(path, &setup, events.clone())?);
     }
     std::thread::Builder::new()
         .name("network".to_owned())
@@ -159,7 +159,7 @@ pub(super) fn run_dashboard(
         })?;
     // If the screen panics, the network thread must still shut down gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
-        Ok::<_, Failure>(runtime()?.block_on(event_loop::run(setup, feed, intents, options)))
+        Ok::<_, Failure>(runtime()?.block_on(event_loop::run(setup, events, intents, options)))
     }));
     let _ = leave.send(true);
     let _ = ended.recv_timeout(NETWORK_END);

@@ -17,7 +17,7 @@ use crate::demo::{Demo, DemoOptions, Options};
 use crate::diagnosis::Tracker;
 use crate::export;
 use crate::model::{Fault, Guide, Lesson, Moments};
-use crate::sampler::{self, Feed, Sampler};
+use crate::sampler::{self, EventBuffer, Sampler};
 use crate::tui::state::{self, steps::Steps};
 use crate::worker::Practice;
 
@@ -77,11 +77,11 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     // Load the configuration before starting the server, so that mistakes in it are reported immediately.
     let found = settings::load(connect)?;
     print_err("pgwake: starting a throwaway PostgreSQL …");
-    let feed = Arc::new(Feed::default());
+    let events = Arc::new(EventBuffer::default());
     let options = DemoOptions {
         server: server_options(args),
         rate: args.rate,
-        sink: Some(feed.clone()),
+        sink: Some(events.clone()),
         ..DemoOptions::default()
     };
     let fallback = options.fallback;
@@ -93,7 +93,7 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     setup.fallback_s = fallback.as_secs_f64();
     setup.utc_offset_s = utc_offset_s();
     let screen = settings::screen_options(&found, &args.appearance, start);
-    crate::sampler::log_note(feed.as_ref(), &format!("to look inside, run: {}", demo.psql_hint()));
+    crate::sampler::log_note(events.as_ref(), &format!("to look inside, run: {}", demo.psql_hint()));
     let network = Network {
         sampler: sampler::Setup::new(demo.conninfo().clone()),
         handler: Some(Practice::Simulate { pace: 100 }.into()),
@@ -101,7 +101,7 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
         demo: Some(demo),
         watch: true,
     };
-    let outcome = run_dashboard(setup, screen, network, feed, args.record.as_deref());
+    let outcome = run_dashboard(setup, screen, network, events, args.record.as_deref());
     outcome.and(thread.shutdown())
 }
 

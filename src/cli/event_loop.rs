@@ -1,6 +1,6 @@
 //! The main loop of the screen: it takes keys and events, draws, and sends intents.
 //!
-//! It runs on the main thread, the network on another one. A feed of events and a bounded channel of intents connect
+//! It runs on the main thread, the network on another one. An event buffer and a bounded channel of intents connect
 //! them, so a database that hangs never delays a key, and a terminal that blocks never keeps a socket from being read.
 
 use std::io;
@@ -18,7 +18,7 @@ use super::signals::{Request, Signals};
 use super::source::{Live, Recorder, Source};
 use crate::config::Keymap;
 use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
-use crate::sampler::Feed;
+use crate::sampler::EventBuffer;
 use crate::tui::state::{self, App, Msg};
 use crate::tui::terminal::{self, Colours, Guard, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
@@ -114,13 +114,13 @@ pub enum ScreenError {
 /// no panic on that thread is missed.
 pub async fn run(
     setup: state::Setup,
-    feed: Arc<Feed>,
+    events: Arc<EventBuffer>,
     intents: mpsc::Sender<Intent>,
     mut options: ScreenOptions,
 ) -> Result<(), ScreenError> {
     let recorder = options.recorder.take();
     let live =
-        Live { setup, feed, intents, start: options.start, asleep: time_asleep(), recorder, dropped: 0 };
+        Live { setup, events, intents, start: options.start, asleep: time_asleep(), recorder, dropped: 0 };
     show(Source::Live(Box::new(live)), options).await
 }
 

@@ -14,7 +14,7 @@ use crate::recording::{self, Recording};
 use crate::text::parse_time;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{Msg, Setup, update};
-use crate::tui::{Theme, picture};
+use crate::tui::{Theme, screenshot};
 
 #[derive(Debug, Args)]
 pub struct ScreenshotArgs {
@@ -94,8 +94,8 @@ impl Picture {
             let _ = update(&mut app, Msg::Key(key), now);
         }
         let title = format!("pgwake, {}", app.clock(now.wall));
-        let buf = picture::screen(&mut app, self.size, now, &theme);
-        Ok(picture::svg(&buf, &theme, &title))
+        let buf = screenshot::screen(&mut app, self.size, now, &theme);
+        Ok(screenshot::svg(&buf, &theme, &title))
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::sync::mpsc::error::TrySendError;
 
 use super::player::Player;
 use crate::model::{Event, Intent, Note, Now, Stamped};
-use crate::sampler::Feed;
+use crate::sampler::EventBuffer;
 use crate::text::counted;
 use crate::tui::state::{self, App};
 use crate::worker::time_asleep;
@@ -25,7 +25,7 @@ pub(super) enum Source {
 /// The screen's ends of the channels to the network thread.
 pub(super) struct Live {
     pub setup: state::Setup,
-    pub feed: Arc<Feed>,
+    pub events: Arc<EventBuffer>,
     pub intents: mpsc::Sender<Intent>,
     /// Zero of the monotonic clock.
     pub start: Instant,
@@ -61,7 +61,7 @@ impl Source {
     /// the caller applies that event by calling [`Source::advance_to_now`]. Cancel-safe.
     pub(super) async fn next(&self) -> Option<Event> {
         match self {
-            Self::Live(live) => Some(live.feed.next().await),
+            Self::Live(live) => Some(live.events.next().await),
             Self::Replay(player) => {
                 player.next().await;
                 None
@@ -71,7 +71,7 @@ impl Source {
 
     pub(super) fn try_next(&self) -> Option<Event> {
         match self {
-            Self::Live(live) => live.feed.try_next(),
+            Self::Live(live) => live.events.try_next(),
             Self::Replay(_) => None,
         }
     }
@@ -100,10 +100,10 @@ impl Source {
         }
     }
 
-    /// A warning if the feed dropped events since the last call.
+    /// A warning if the buffer dropped events since the last call.
     pub(super) fn dropped_events(&mut self) -> Option<Event> {
         let Self::Live(live) = self else { return None };
-        let more = live.feed.dropped().checked_sub(live.dropped).filter(|n| *n > 0)?;
+        let more = live.events.dropped().checked_sub(live.dropped).filter(|n| *n > 0)?;
         live.dropped += more;
         let text = format!("the terminal was too slow: {} dropped", counted(more, "event"));
         Some(Event::Note(Note { warn: true, text }))

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::{env, fs};
 
-use super::user::{User, background};
+use super::process::{User, background};
 use crate::demo::error::ServerError;
 use crate::postgres::OLDEST_SERVER;
 

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use super::binaries::Binaries;
 use super::error::ServerError;
 use super::folder::Folder;
-use super::user::background;
+use super::process::background;
 use crate::text::clean;
 
 pub(super) const SUPERUSER: &str = "postgres";

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use super::error::ServerError;
 use super::reaper::Reaper;
 use crate::config::others_may_change;
+use crate::demo::process::User;
 use crate::demo::reaper::MARKER;
-use crate::demo::user::User;
 
 /// Longest path of a Unix socket, without the final zero byte. macOS and the BSDs allow 103.
 const SOCKET_PATH_MAX: usize = if cfg!(target_os = "linux") { 107 } else { 103 };

@@ -10,11 +10,11 @@ mod error;
 mod faults;
 mod folder;
 mod lessons;
+mod process;
 mod producers;
 mod reaper;
 pub mod server;
 mod shared_server;
-mod user;
 mod workers;
 
 use std::collections::HashMap;

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
-use super::user::{User, background, exit_within};
+use super::process::{User, background, exit_within};
 
 /// The reaper removes only a folder that contains this file.
 pub(super) const MARKER: &str = "pgwake-throwaway";

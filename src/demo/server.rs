@@ -19,7 +19,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::binaries::Binaries;
 use super::cluster::{configuration, copy_data, initdb, last_reason, server_command, write};
 use super::folder::Folder;
-use super::user::exit_within;
+use super::process::exit_within;
 use crate::demo::cluster::SUPERUSER;
 use crate::demo::error::ServerError;
 use crate::text::quote_conninfo;

@@ -5,12 +5,12 @@ mod connect;
 mod conninfo;
 mod error;
 mod listen;
+mod owner_check;
 mod prepared;
 mod probe;
 mod session;
 mod session_settings;
 mod tls;
-mod trust;
 mod wakeup_counts;
 
 pub use backoff::Backoff;
@@ -21,11 +21,11 @@ pub use conninfo::{
 };
 pub use error::{Error, Fields, UntrustedOwner, error_details, raw_text, sqlstate};
 pub use listen::{ListenConfig, ListenState, Listener};
+pub use owner_check::Used;
 pub use prepared::{Arg, TextRow};
 pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use session::{DEADLINE, Param};
 pub use session::{Purpose, Session};
-pub use trust::Used;
 
 /// Oldest supported major version: the first with CREATE OR REPLACE TRIGGER.
 pub(crate) const OLDEST_SERVER: u32 = 14;

@@ -17,9 +17,9 @@ use tokio_postgres::{AsyncMessage, Client, Row, Statement};
 use super::connect::{self, Messages, Started};
 use super::conninfo::{Conninfo, TrustedOwners};
 use super::error::{Error, Fields, connect_hint, error_details, sqlstate};
+use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
 use super::session_settings::{BACKEND_INFO, DISABLE_IDLE_TIMEOUT, SETTINGS, SessionSettings};
-use super::trust::{self, OwnerCheck, guard_failure};
 use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, text_enum};
 use crate::text::quote_literal;
@@ -138,7 +138,7 @@ impl Session {
             _ => {}
         }
         let idle_timeout = if self.is_behind_pooler() { "null::text" } else { DISABLE_IDLE_TIMEOUT };
-        let sql = format!("select {idle_timeout}, {}", trust::IS_POWERFUL);
+        let sql = format!("select {idle_timeout}, {}", owner_check::IS_POWERFUL);
         let (set, row) = join!(biased; self.set(&all), self.query_one(&sql, &[]));
         set?;
         let row = row?;
@@ -288,7 +288,7 @@ impl Session {
         }
         if let Some(message) = e.as_db_error().and_then(|e| guard_failure(e.message())) {
             self.forget_approvals();
-            return trust::refusal(message);
+            return owner_check::refusal(message);
         }
         if e.is_closed()
             && let Some(loss) = self.ended.borrow().clone()

@@ -4,7 +4,6 @@
 //! changed. Times are compared by the server's clock only. Handlers never run inside one of these transactions.
 
 mod backlog;
-mod change;
 mod check_plans;
 mod claim;
 mod claim_index;
@@ -14,6 +13,7 @@ mod evidence;
 mod explain;
 mod faults;
 mod finish;
+mod job_actions;
 mod lost_claims;
 mod migrate;
 mod missing_indexes;
@@ -31,7 +31,6 @@ mod workers;
 
 use std::sync::Arc;
 
-pub use change::{Audit, Change, Changed, Outcomes};
 pub use check_plans::CheckedStatement;
 pub(crate) use claim::compare_ids;
 pub use claim::{Claim, ClaimRequest, Earliest, Job, JobFilter, Mark};
@@ -39,6 +38,7 @@ pub use detect::open_all;
 pub use enqueue::NewJob;
 pub use faults::*;
 pub use finish::{Failure, Finished, Giveback};
+pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub use lost_claims::LostClaim;
 pub use migrate::{
     Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,

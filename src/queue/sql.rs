@@ -1,9 +1,9 @@
 //! Builds the SQL statements of a queue from its profile and the catalog's types, once when the queue is opened.
 
-mod change;
 mod claim;
 mod enqueue;
 mod finish;
+mod job_actions;
 mod job_timings;
 mod library;
 mod plain;

@@ -1,7 +1,7 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
+mod event_buffer;
 mod fast;
-mod feed;
 mod leases;
 mod locks;
 mod low_mark;
@@ -13,7 +13,7 @@ mod standby;
 mod vacuum_blockers;
 mod worker_steps;
 
-pub use feed::{Feed, log_note};
+pub use event_buffer::{EventBuffer, log_note};
 pub use run::{Sampler, Setup, pause};
 pub use slow::SlowSampler;
 pub use worker_steps::watch;

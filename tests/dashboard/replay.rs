@@ -18,7 +18,7 @@ use pgwake::recording::{self, Writer};
 use pgwake::tui::state::lists::List;
 use pgwake::tui::state::playback::Playback;
 use pgwake::tui::state::{App, Msg, Setup, update};
-use pgwake::tui::{Theme, picture};
+use pgwake::tui::{Theme, screenshot};
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use ratatui::buffer::Buffer;
 
@@ -80,7 +80,7 @@ fn looks(app: &App, now: Now) -> Vec<Buffer> {
                 let key = if c == '\n' { Key::Enter } else { Key::Char(c) };
                 update(&mut app, Msg::Key(key), now);
             }
-            out.push(picture::screen(&mut app, size, now, &Theme::load(theme).unwrap()));
+            out.push(screenshot::screen(&mut app, size, now, &Theme::load(theme).unwrap()));
         }
     }
     out

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use pgwake::cli::event_loop::{self, ScreenOptions};
 use pgwake::model::*;
-use pgwake::sampler::Feed;
+use pgwake::sampler::EventBuffer;
 use pgwake::tui::terminal::Colours;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
@@ -26,9 +26,9 @@ const MODE: &str = "PGWAKE_TEST_SCREEN";
 #[ignore = "started by the others"]
 fn program() {
     let Ok(mode) = std::env::var(MODE) else { return };
-    let feed = Arc::new(Feed::default());
+    let events = Arc::new(EventBuffer::default());
     let (intents, mut requests) = tokio::sync::mpsc::channel(16);
-    let other_half = Arc::clone(&feed);
+    let other_half = Arc::clone(&events);
     pgwake::tui::terminal::watch_panics();
     std::thread::spawn(move || {
         assert_ne!(mode, "panic first", "a fault before the first word");
@@ -87,7 +87,7 @@ fn program() {
         ..ScreenOptions::from_env(Instant::now())
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let left = runtime.block_on(event_loop::run(fixtures::setup(), feed, intents, options));
+    let left = runtime.block_on(event_loop::run(fixtures::setup(), events, intents, options));
     match left {
         Ok(()) => println!("LEFT"),
         Err(e) => println!("FAILED {e}"),

@@ -1,4 +1,4 @@
-//! The slow lane against a real server: bounded, read only, and no payload where nobody asked for one.
+//! The slow sampling against a real server: bounded, read only, and no payload where nobody asked for one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use crate::support::Db;
 use crate::support::queue::*;
 use pgwake::config::Sampling;
 use pgwake::model::*;
-use pgwake::sampler::{Feed, Setup, SlowSampler};
+use pgwake::sampler::{EventBuffer, Setup, SlowSampler};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -200,12 +200,12 @@ async fn a_job_that_is_gone_an_odd_id_and_an_unknown_queue_are_told() {
 }
 
 /// Runs a sampler in the background, with the usual pauses.
-fn start(db: &Db) -> (Arc<Feed>, mpsc::Sender<Intent>, watch::Sender<bool>, JoinHandle<()>) {
-    let feed = Arc::new(Feed::default());
-    let ((asks, ear), (stop, stopped)) = (mpsc::channel(4), watch::channel(false));
+fn start(db: &Db) -> (Arc<EventBuffer>, mpsc::Sender<Intent>, watch::Sender<bool>, JoinHandle<()>) {
+    let events = Arc::new(EventBuffer::default());
+    let ((asks, intents), (stop, stopped)) = (mpsc::channel(4), watch::channel(false));
     let setup = Setup { sampling: Sampling::default(), ..setup(db) };
-    let lane = tokio::spawn(SlowSampler::new(setup).run(feed.clone(), ear, stopped));
-    (feed, asks, stop, lane)
+    let sampling = tokio::spawn(SlowSampler::new(setup).run(events.clone(), intents, stopped));
+    (events, asks, stop, sampling)
 }
 
 #[tokio::test]
@@ -213,9 +213,9 @@ async fn a_type_that_changes_is_counted_again_within_three_seconds() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, SOME).await;
-    let (feed, _asks, stop, lane) = start(&db);
+    let (events, _asks, stop, sampling) = start(&db);
     let count = async |jobs: u64| loop {
-        if let Event::Backlog(b) = feed.next().await
+        if let Event::Backlog(b) = events.next().await
             && of(&b.ready, "invoice").is_some_and(|t| t.jobs == jobs)
         {
             break *b;
@@ -227,7 +227,7 @@ async fn a_type_that_changes_is_counted_again_within_three_seconds() {
     assert!(next.taken_at > first.taken_at);
     assert_eq!(next.table, first.table, "the size of the table is read less often");
     stop.send(true).unwrap();
-    lane.await.unwrap();
+    sampling.await.unwrap();
 }
 
 #[tokio::test]
@@ -237,9 +237,9 @@ async fn causes_of_jobs_that_were_retried_are_gone_within_seconds() {
     let failed = "insert into pgwake.jobs (job_type, status, attempts, finished_at, last_error)
                   select 'mail', 'failed', 5, now(), 'SMTP 421' from generate_series(1, 20)";
     run(&client, failed).await;
-    let (feed, _asks, stop, lane) = start(&db);
+    let (events, _asks, stop, sampling) = start(&db);
     let explained = async |jobs: u64| loop {
-        if let Event::Backlog(b) = feed.next().await
+        if let Event::Backlog(b) = events.next().await
             && b.causes.value().is_some_and(|causes| causes.seen == jobs)
         {
             break;
@@ -250,21 +250,21 @@ async fn causes_of_jobs_that_were_retried_are_gone_within_seconds() {
     // The other figures come every 15 s.
     tokio::time::timeout(Duration::from_secs(8), explained(5)).await.expect("new causes");
     stop.send(true).unwrap();
-    lane.await.unwrap();
+    sampling.await.unwrap();
 }
 
 #[tokio::test]
 async fn it_answers_while_it_runs_comes_back_after_a_loss_and_ends_when_told() {
     let db = migrated().await;
     run(&db.connect().await, SOME).await;
-    let feed = Arc::new(Feed::default());
-    let (asks, ear) = mpsc::channel(4);
+    let events = Arc::new(EventBuffer::default());
+    let (asks, intents) = mpsc::channel(4);
     let (stop, stopped) = watch::channel(false);
     let mut setup = setup(&db);
     setup.sampling.slow_interval = Duration::from_millis(300);
-    let lane = tokio::spawn(SlowSampler::new(setup).run(feed.clone(), ear, stopped));
+    let sampling = tokio::spawn(SlowSampler::new(setup).run(events.clone(), intents, stopped));
     let next = || async {
-        tokio::time::timeout(Duration::from_secs(20), feed.next()).await.expect("an event in time")
+        tokio::time::timeout(Duration::from_secs(20), events.next()).await.expect("an event in time")
     };
     assert!(matches!(next().await, Event::Backlog(_)));
     let kill = "select pg_terminate_backend(pid) from pg_stat_activity
@@ -286,5 +286,5 @@ async fn it_answers_while_it_runs_comes_back_after_a_loss_and_ends_when_told() {
         }
     }
     stop.send(true).unwrap();
-    tokio::time::timeout(Duration::from_secs(5), lane).await.expect("it ends").unwrap();
+    tokio::time::timeout(Duration::from_secs(5), sampling).await.expect("it ends").unwrap();
 }

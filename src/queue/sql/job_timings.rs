@@ -1,7 +1,7 @@
 //! The statement that says how long finished jobs waited and ran, by type.
 
 use super::LibraryBuilder;
-use super::change::group_by_type;
+use super::job_actions::group_by_type;
 use crate::model::JobState;
 use crate::queue::missing_indexes::MissingFigures;
 

@@ -4,7 +4,7 @@
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the queue reports which index to add.
 
-use super::change::{group_by_cause, group_by_type, matches_query};
+use super::job_actions::{group_by_cause, group_by_type, matches_query};
 use super::{ID, NAME, Statements, Types, USUAL_PATH};
 use crate::model::{JobAction, JobState};
 use crate::postgres::raw_text;

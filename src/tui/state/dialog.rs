@@ -1,9 +1,9 @@
 //! Dialogs, and what keys do in them.
 
+use super::command_palette::Palette;
 use super::lists::WorkerLine;
 pub use super::operation_popup::Popup;
 use super::outcome::Item;
-use super::palette::Palette;
 use super::sessions::{Held, SessionLine};
 use crate::config::Keymap;
 use crate::config::keys::{Action, Key, Scope};

@@ -8,6 +8,7 @@
 //! ```
 
 mod actions;
+pub mod command_palette;
 pub mod dialog;
 pub mod events;
 pub mod history;
@@ -17,7 +18,6 @@ pub mod lists;
 mod navigation;
 pub mod operation_popup;
 pub mod outcome;
-pub mod palette;
 pub mod playback;
 mod rows;
 pub mod selection;

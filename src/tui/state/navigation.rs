@@ -176,7 +176,7 @@ pub(super) fn next_queue(app: &mut App, now: Now) {
         return notice(app, "there is no other queue in this database", now);
     }
     if n > FEW {
-        app.dialog = Some(super::dialog::Dialog::Palette(super::palette::Palette::of_queues(app)));
+        app.dialog = Some(super::dialog::Dialog::Palette(super::command_palette::Palette::of_queues(app)));
         return;
     }
     show_queue(app, (app.current + 1) % n);

@@ -1,6 +1,7 @@
 //! Handles keys and events: changes the state, and returns what to send or do.
 
 use super::actions::{change_interval, copy_selected, toggle_worker};
+use super::command_palette::Palette;
 use super::dialog::Dialog;
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
@@ -10,7 +11,6 @@ use super::navigation::{
     show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze, toggle_slow_motion,
 };
 use super::outcome::{Item, Outcome};
-use super::palette::Palette;
 use super::time::step_in_time;
 use super::{App, JobsView, Msg, QueueState, Screen, start_operation};
 use crate::config::keys::{Action, Key};

@@ -21,7 +21,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
             let title = format!("Keys on the {} screen", ui.app.screen().title());
             (title, help_rows(ui, *top, cells, room), Role::Focus)
         }
-        Dialog::Palette(palette) => return super::palette::draw(ui, buf, area, palette),
+        Dialog::Palette(palette) => return super::command_palette::draw(ui, buf, area, palette),
         Dialog::Worker(line) => ("Worker".to_owned(), details::worker(ui, line, cells), Role::Focus),
         Dialog::Session(s) => ("Session".to_owned(), session::rows(ui, s, cells), Role::Focus),
         Dialog::Job(view) => (format!("Job {}", view.id), details::job(ui, view, cells, room), Role::Focus),

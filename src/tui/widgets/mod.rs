@@ -2,6 +2,7 @@
 
 pub(super) mod alerts;
 pub(super) mod chart;
+pub(super) mod command_palette;
 pub(super) mod details;
 pub(super) mod dialog;
 pub(super) mod flow;
@@ -9,7 +10,6 @@ pub(super) mod grid;
 pub(super) mod guide;
 pub(super) mod lease;
 pub(super) mod operation;
-pub(super) mod palette;
 pub(super) mod reading;
 pub(super) mod rows;
 pub(super) mod session;

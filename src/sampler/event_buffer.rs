@@ -1,6 +1,6 @@
 //! Bounded buffer for events between the network side and the screen.
 //!
-//! The network side calls [`Feed::emit`], which never waits. Only the newest sample of each queue is kept, and wake-ups on
+//! The network side calls [`EventBuffer::emit`], which never waits. Only the newest sample of each queue is kept, and wake-ups on
 //! one channel are merged. If the reader is too slow, the oldest events are dropped and counted, state changes last.
 
 use std::collections::VecDeque;
@@ -13,7 +13,7 @@ use crate::model::{Event, Sink, WorkerEvent};
 const CAPACITY: usize = 1024;
 
 #[derive(Default)]
-pub struct Feed {
+pub struct EventBuffer {
     queue: Mutex<Queue>,
     ready: Notify,
 }
@@ -24,7 +24,7 @@ struct Queue {
     dropped: u64,
 }
 
-impl Feed {
+impl EventBuffer {
     /// Waits for the next event. Cancel-safe: an event is removed only when it's returned.
     pub async fn next(&self) -> Event {
         loop {
@@ -62,7 +62,7 @@ fn is_message(event: &Event) -> bool {
     }
 }
 
-impl Sink for Feed {
+impl Sink for EventBuffer {
     fn emit(&self, event: Event) {
         {
             let mut q = self.queue.lock();
@@ -110,27 +110,27 @@ mod tests {
 
     #[test]
     fn only_the_newest_sample_of_a_queue_waits() {
-        let feed = Feed::default();
-        feed.emit(sample("jobs", 1));
-        feed.emit(sample("outbox", 1));
-        feed.emit(sample("jobs", 2));
-        assert_eq!(feed.try_next(), Some(sample("outbox", 1)));
-        assert_eq!(feed.try_next(), Some(sample("jobs", 2)));
-        assert_eq!(feed.try_next(), None);
+        let events = EventBuffer::default();
+        events.emit(sample("jobs", 1));
+        events.emit(sample("outbox", 1));
+        events.emit(sample("jobs", 2));
+        assert_eq!(events.try_next(), Some(sample("outbox", 1)));
+        assert_eq!(events.try_next(), Some(sample("jobs", 2)));
+        assert_eq!(events.try_next(), None);
     }
 
     #[test]
     fn wakeups_fold_and_a_slow_reader_loses_the_oldest_with_a_count() {
-        let feed = Feed::default();
+        let events = EventBuffer::default();
         let wake = |n| Event::Wake(Wake::new("c", n));
-        feed.emit(wake(1));
-        feed.emit(wake(2));
-        feed.emit(wake(1));
-        assert_eq!(feed.try_next(), Some(wake(4)));
+        events.emit(wake(1));
+        events.emit(wake(2));
+        events.emit(wake(1));
+        assert_eq!(events.try_next(), Some(wake(4)));
         for i in 0..CAPACITY + 5 {
-            feed.emit(Event::Note(Note { warn: false, text: i.to_string() }));
+            events.emit(Event::Note(Note { warn: false, text: i.to_string() }));
         }
-        assert_eq!(feed.dropped(), 5);
-        assert_eq!(feed.try_next(), Some(Event::Note(Note { warn: false, text: "5".into() })));
+        assert_eq!(events.dropped(), 5);
+        assert_eq!(events.try_next(), Some(Event::Note(Note { warn: false, text: "5".into() })));
     }
 }

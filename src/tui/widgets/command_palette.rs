@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use super::rows::{Rows, draw_popup, key_hints};
 use crate::text::{fit, width};
 use crate::tui::paint::shorten;
-use crate::tui::state::palette::Palette;
+use crate::tui::state::command_palette::Palette;
 use crate::tui::{Role, Ui};
 
 const NAME: usize = 24;
