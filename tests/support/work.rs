@@ -193,6 +193,11 @@ impl Running {
 
     pub async fn stop(self) -> Summary {
         self.stop.stop();
+        self.wait_for_exit().await
+    }
+
+    /// For a worker that was already asked to stop. Asking again would end its grace time.
+    pub async fn wait_for_exit(self) -> Summary {
         self.task.await.unwrap().unwrap()
     }
 }

@@ -384,5 +384,5 @@ async fn a_worker_that_waits_for_its_last_job_still_sends_heartbeats() {
     })
     .await;
     gate.add_permits(1);
-    assert_eq!(worker.stop().await.done, 1);
+    assert_eq!(worker.wait_for_exit().await.done, 1);
 }

@@ -114,6 +114,6 @@ async fn a_worker_that_stops_gives_its_job_back_once_the_table_is_free() {
     wait_until("it tries again", DEADLINE, async || (bench.number(tries).await > first).then_some(()))
         .await;
     other.batch_execute("commit").await.unwrap();
-    assert_eq!(worker.stop().await.given_back, 1);
+    assert_eq!(worker.wait_for_exit().await.given_back, 1);
     assert_eq!(bench.text("select status from pgwake.jobs").await, "ready");
 }
