@@ -274,11 +274,12 @@ async fn the_log_says_why_a_worker_gets_no_session_and_why_results_are_refused()
     let screen = scene.shell(&work);
     let pid = scene.file("pid", 1).await;
     scene.file("log", 3).await;
-    let limit = format!(
-        "alter role {role} connection limit 1;
-         select pg_terminate_backend(pid) from pg_stat_activity where usename = '{role}' and application_name like '%/work%'"
+    // The limit is committed first, or the worker could reconnect before it applies.
+    scene.sql.batch_execute(&format!("alter role {role} connection limit 1")).await.unwrap();
+    let end_sessions = format!(
+        "select pg_terminate_backend(pid) from pg_stat_activity where usename = '{role}' and application_name like '%/work%'"
     );
-    scene.sql.batch_execute(&limit).await.unwrap();
+    scene.sql.batch_execute(&end_sessions).await.unwrap();
     let logged = async |what: &str| {
         wait_until(what, DEADLINE, async || fs::read_to_string(&log).unwrap().contains(what).then_some(()))
             .await;
