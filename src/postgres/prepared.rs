@@ -25,7 +25,6 @@ use super::{DEADLINE, Session};
 use crate::text::quote_literal;
 
 const PLANNER_SETTINGS: &[(&str, &str)] = &[
-    ("jit", "off"),
     ("enable_seqscan", "off"),
     ("enable_bitmapscan", "off"),
     ("enable_sort", "off"),

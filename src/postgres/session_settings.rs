@@ -39,6 +39,9 @@ pub(super) const SETTINGS: &[(&str, &str)] = &[
     ("statement_timeout", "'15s'"),
     ("lock_timeout", "'5s'"),
     ("idle_in_transaction_session_timeout", "'10s'"),
+    // Our statements are short, but recursion or a disabled scan type inflates their estimated cost. Compiling one
+    // would then take much longer than running it.
+    ("jit", "off"),
 ];
 
 /// Whether a pooler refused the connection because of [`DIRECT_OPTION`]: class 08 is a protocol violation (PgBouncer),

@@ -9,8 +9,7 @@ use crate::postgres::{Error, Fields, Session};
 use crate::text::{clean, count};
 
 /// Planner settings of the monitor's session.
-pub(super) const AS_MONITOR: &[(&str, &str)] =
-    &[("enable_seqscan", "off"), ("enable_bitmapscan", "off"), ("jit", "off")];
+pub(super) const AS_MONITOR: &[(&str, &str)] = &[("enable_seqscan", "off"), ("enable_bitmapscan", "off")];
 
 /// Up to this many rows, reading or sorting a whole table is fine.
 const SMALL: f64 = 20_000.0;

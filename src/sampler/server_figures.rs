@@ -116,8 +116,6 @@ pub(crate) async fn set_limits(session: &Session, statement: u128, lock: u128) -
             ("lock_timeout", &lock.to_string()),
             ("enable_bitmapscan", "off"),
             ("enable_seqscan", "off"),
-            // Disabled scan types inflate the plan's cost and trigger JIT compilation, which can exceed the timeout.
-            ("jit", "off"),
         ])
         .await
 }

@@ -274,13 +274,14 @@ async fn every_session_says_what_it_is_for_and_has_its_limits() {
         let show =
             "select current_setting('application_name'), current_setting('default_transaction_read_only'),
                            current_setting('statement_timeout'), current_setting('lock_timeout'),
-                           current_setting('idle_in_transaction_session_timeout'), pg_backend_pid()";
+                           current_setting('idle_in_transaction_session_timeout'), pg_backend_pid(), current_setting('jit')";
         let row = session.query_one(show, &[]).await.unwrap();
         assert_eq!((row.get::<_, &str>(0), row.get::<_, &str>(1)), (name, read_only));
         for limit in 2..5 {
             assert_ne!(row.get::<_, &str>(limit), "0", "no limit");
         }
         assert_eq!(row.get::<_, i32>(5), session.pid());
+        assert_eq!(row.get::<_, &str>(6), "off", "JIT compilation of {name}");
     }
 }
 
