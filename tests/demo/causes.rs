@@ -32,6 +32,13 @@ struct Scene {
     _turn: SemaphorePermit<'static>,
 }
 
+impl Scene {
+    /// Lets the next demo start, for a test that now only waits half a minute for a threshold.
+    fn end_turn(self) -> Demo {
+        self.demo
+    }
+}
+
 impl Deref for Scene {
     type Target = Demo;
 
@@ -406,7 +413,7 @@ async fn the_demos_listener_has_a_long_transaction() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
-    let (_demo, mut queue) = Watched::demo().await;
+    let (demo, mut queue) = Watched::demo().await;
     let (old, client) = (queue.client().await, queue.client().await);
     sql(&old, "begin isolation level repeatable read; select 1").await;
     let pid = backend_pid(&old).await;
@@ -423,6 +430,7 @@ async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
     let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
     assert!(queue.tracker.diagnose(&sample).detail.contains(&format!("pid {pid}")));
     sql(&old, "rollback").await;
+    let _demo = demo.end_turn();
     // The claims were slow, too. That alert ends when the last slow one is forgotten.
     queue.wait_for("healthy", 2 * DEADLINE).await;
 }
@@ -489,6 +497,7 @@ async fn a_worker_sends_heartbeats_and_claims_nothing() {
             tokio::time::sleep(2 * SECOND).await;
         }
     });
+    let _demo = demo.end_turn();
     queue.names("worker-stuck", 60 * SECOND, WARNING).await;
 }
 

@@ -16,16 +16,21 @@ fn rows(app: &App, width: u16, height: u16) -> Vec<String> {
     (0..height).map(|y| (0..width).map(|x| buf[(x, y)].symbol()).collect()).collect()
 }
 
-/// Every row that comes into sight while `key` is pressed through all that there is, each once, in order. A list
-/// that goes round comes past its beginning again.
+/// Scrolls with `key` until the screen stops changing, and returns each row that was shown, once and in order.
 fn all_rows(app: &mut App, key: Key, width: u16, height: u16) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
+    let mut previous = Vec::new();
     for _ in 0..2 * KEYS.len() {
-        for row in rows(app, width, height) {
-            if !all.contains(&row) {
-                all.push(row);
+        let shown = rows(app, width, height);
+        if shown == previous {
+            break;
+        }
+        for row in &shown {
+            if !all.contains(row) {
+                all.push(row.clone());
             }
         }
+        previous = shown;
         press(app, key);
     }
     all

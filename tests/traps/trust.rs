@@ -46,20 +46,33 @@ fn names_owner_and_option(ran: &Ran) -> Result<(), String> {
     if ran.code == 1 && lines == 1 && is_said { Ok(()) } else { Err(format!("{ran:?}")) }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn relations_of_others_are_left_out_beside_a_trusted_queue() {
+async fn assert_relations_of_others_are_left_out(role: &str) {
     let db = beside_a_trusted_queue(TRAPS).await;
     let mut findings = Findings::default();
-    for role in READERS {
-        run_all(&db, role, READING, &[], &mut findings).await;
-        let ran = status(&db, role, &[]);
-        if !(ran.err.contains("mallory") && ran.out.contains("jobs")) {
-            findings.add("status", "MISSING a warning about the queues of mallory", format!("{ran:?}"));
-        }
+    run_all(&db, role, READING, &[], &mut findings).await;
+    let ran = status(&db, role, &[]);
+    if !(ran.err.contains("mallory") && ran.out.contains("jobs")) {
+        findings.add("status", "MISSING a warning about the queues of mallory", format!("{ran:?}"));
     }
+    findings.judge();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_superuser_leaves_out_relations_of_others() {
+    assert_relations_of_others_are_left_out("postgres").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reader_of_all_tables_leaves_out_relations_of_others() {
+    assert_relations_of_others_are_left_out("watcher").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_trusted_queue_works_beside_relations_of_others() {
+    let db = beside_a_trusted_queue(TRAPS).await;
+    let mut findings = Findings::default();
     let suggest = [Command { line: "profile suggest view.q_orders".into(), input: "", codes: &[0, 1] }];
     run_all(&db, "postgres", &suggest, &[], &mut findings).await;
-    // the trusted queue is worked on as ever
     run_all(&db, "postgres", &WRITING[3..6], &[], &mut findings).await;
     tour(&db, "postgres", "jobs", &mut findings).await;
     findings.judge();
