@@ -92,7 +92,7 @@ fn disconnected(
     let lasted = age(e.mono.saturating_sub(since).as_secs_f64().floor());
     let lasted = lasted.strip_suffix(".0s").map_or(lasted.clone(), |s| format!("{s}s"));
     // The reason comes last, because it may be long, and a narrow screen cuts the end.
-    let old = if e.facts.is_some() { "all numbers are from before · " } else { "" };
+    let old = if e.facts.is_some() { "numbers are stale · " } else { "" };
     answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
 }
 

@@ -83,6 +83,7 @@ pub struct LockedRows {
 
 impl LockedRows {
     /// The reason given when row locks aren't checked: workers are claiming all due rows, so none can be stuck.
+    /// Recordings contain this text, so rewording it would change their verdicts.
     pub const NOT_ASKED: &str = "due rows don't wait";
 
     /// The main locker, if at least half the rows are locked. Short transactions, such as claims, don't count.

@@ -45,7 +45,7 @@ impl Lesson {
                 "With SKIP LOCKED, a worker skips jobs that another one is taking. It's normal to wake up and find nothing."
             }
             Self::NobodyListens => {
-                "PostgreSQL keeps no wake-up for later. So a worker runs LISTEN, and then looks at the table for jobs from before."
+                "PostgreSQL keeps no wake-up for later. So a worker runs LISTEN, and then looks at the table for jobs it missed."
             }
             Self::ListenerInTransaction => {
                 "A session that listens must not keep a transaction open: it hears nothing, and the server's queue fills."

@@ -57,7 +57,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         (Some(rate), None) | (None, Some(rate)) => Reading::estimate(rate, now.at),
         _ if last.is_none() => Reading::unknown(first()),
         _ => Reading::unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
-            Trouble::NotApplicable("too many jobs to count, and no worker reports".to_owned())
+            Trouble::NotApplicable("too many jobs to count, and no worker is reporting".to_owned())
         })),
     };
     Flow {
@@ -65,7 +65,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         done,
         failed: match reported.failed {
             Some(rate) => Reading::estimate(rate, now.at),
-            None => Reading::unknown(Trouble::NotApplicable("no worker reports".to_owned())),
+            None => Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned())),
         },
     }
 }

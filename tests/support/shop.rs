@@ -190,7 +190,7 @@ pub fn unknown(status: &Value) -> Vec<String> {
         .filter(|line| {
             [
                 "not a standby",
-                "no worker reports",
+                "no worker is reporting",
                 "needs a second sample",
                 "due rows don't wait",
                 "has no sequence",

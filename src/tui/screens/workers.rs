@@ -27,7 +27,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
                 (format!("— {why}; no job is running"), Role::Unknown)
             }
             (None, Some(why)) => (format!("— {why}"), Role::Unknown),
-            _ => ("no worker reports, and no job is running".to_owned(), Role::Warn),
+            _ => ("no worker is reporting, and no job is running".to_owned(), Role::Warn),
         },
     };
     let columns =
