@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio_postgres::Row;
-use tokio_postgres::types::{FromSql, Type};
+use tokio_postgres::types::Type;
 
 use super::missing_indexes::Part;
 use super::{Queue, ReadFrom, shown_id, used_params};
@@ -47,18 +47,19 @@ impl Queue {
         })
     }
 
-    /// Seconds since the oldest ready job became due; `None` if no job is ready.
-    pub async fn oldest_ready(&self, session: &Session) -> Result<Option<f64>, Error> {
+    /// Seconds since the oldest ready job became due; `None` if no job is ready. Also returns the execution time.
+    pub async fn oldest_ready(&self, session: &Session) -> Result<(Option<f64>, Duration), Error> {
         self.ensure_shown(Part::Oldest)?;
         let sql = &self.inner.sql.oldest_ready;
         let params: [Param<'_>; 1] = [(&self.read_from.ready.0, Type::FLOAT8)];
-        first(&session.query(sql, used_params(sql, &params)).await?, 0)
+        let row = session.query_one(sql, used_params(sql, &params)).await?;
+        Ok((row.field(0)?, Duration::try_from_secs_f64(row.field(1)?).unwrap_or_default()))
     }
 
     /// Seconds until the next scheduled job is due; `None` if no job is scheduled.
     pub async fn next_scheduled(&self, session: &Session) -> Result<Option<f64>, Error> {
         self.ensure_shown(Part::Next)?;
-        first(&session.query(&self.inner.sql.next_scheduled, &[]).await?, 0)
+        session.query_one(&self.inner.sql.next_scheduled, &[]).await?.field(0)
     }
 
     /// Reads at most `limit` leases, the earliest expiry first.
@@ -85,17 +86,13 @@ impl Queue {
             ),
             None => return Err(Error::NotApplicable("the id has no sequence".to_owned())),
         };
-        Ok(first(&session.query(sql, &[(&name, Type::TEXT)]).await?, 0)?.flatten())
+        session.query_one(sql, &[(&name, Type::TEXT)]).await?.field(0)
     }
 
     /// Fails with the reason why a figure can't be shown.
     pub(super) fn ensure_shown(&self, figure: Part) -> Result<(), Error> {
         self.inner.missing.why(figure).map_or(Ok(()), |why| Err(Error::NotApplicable(why.to_owned())))
     }
-}
-
-fn first<'a, T: FromSql<'a>>(rows: &'a [Row], at: usize) -> Result<Option<T>, Error> {
-    rows.first().map(|row| row.field(at)).transpose()
 }
 
 fn lease(row: &Row) -> Result<Lease, Error> {

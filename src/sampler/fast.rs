@@ -54,7 +54,7 @@ pub(super) type Histories = HashMap<String, History>;
 
 struct QueueAnswers {
     counts: Result<CappedCounts, Error>,
-    oldest: Result<Option<f64>, Error>,
+    oldest: Result<(Option<f64>, Duration), Error>,
     next: Result<Option<f64>, Error>,
     leases: Result<Vec<Lease>, Error>,
     arrived: Result<Option<i64>, Error>,
@@ -358,10 +358,15 @@ fn move_mark(
         Err(e) if e.trouble() == Trouble::TimedOut => None,
         Err(_) => return,
     };
-    let oldest = answers.oldest.as_ref().ok().copied().flatten();
+    let (oldest, first_job_took) = match &answers.oldest {
+        Ok(oldest) => *oldest,
+        Err(e) if e.trouble() == Trouble::TimedOut => (None, limit),
+        Err(_) => (None, Duration::ZERO),
+    };
     let first_lease = answers.leases.as_ref().ok().and_then(|leases| leases.first()?.expires);
     let first_ready = oldest.map(|s| now - TimeDelta::milliseconds((s * 1e3) as i64));
-    history.low_mark.update(!queue.skips_jobs(), &Found { took, now, first_ready, first_lease }, limit);
+    let found = Found { took, first_job_took, now, first_ready, first_lease };
+    history.low_mark.update(!queue.skips_jobs(), &found, limit);
 }
 
 /// Turns the counts into readings. They are lower bounds if row security hides rows, or if the pass began at a mark.
@@ -410,7 +415,7 @@ fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock:
 fn build_sample(
     queue: &Queue,
     history: &mut History,
-    mut answers: QueueAnswers,
+    answers: QueueAnswers,
     (server, at): (&ServerAnswers, usize),
     clock: Clock,
 ) -> Sample {
@@ -428,6 +433,7 @@ fn build_sample(
     history.counts.retain(|earlier| now - earlier.at < DONE_WINDOW);
     history.counts.push(job_counts);
     let pauses = reading(answers.pauses, now).or_last(&last.pauses);
+    let mut oldest = answers.oldest.map(|(seconds, _)| seconds);
     if let Some(claimable) = answers.claimable.filter(|_| pauses.value().is_some_and(|all| !all.is_empty()))
     {
         let ready = match &claimable {
@@ -436,11 +442,11 @@ fn build_sample(
             Err(e) => Reading::unknown(e.trouble()),
         };
         counts.ready = ready.or_last(&last.counts.ready);
-        answers.oldest = claimable.map(|c| c.oldest);
+        oldest = claimable.map(|c| c.oldest);
     }
     let leases = reading(answers.leases, now);
     let hides_rows = evidence.row_security.current() == Some(&true);
-    let oldest_ready = match answers.oldest {
+    let oldest_ready = match oldest {
         Ok(None) if hides_rows => Reading::unknown(Trouble::hidden_rows()),
         Ok(oldest) if hides_rows => Reading::at_least(oldest, now),
         answer => reading(answer, now),

@@ -24,6 +24,8 @@ pub(super) struct LowMark {
     from: ReadFrom,
     /// How long the server took to read everything.
     full_took: Duration,
+    /// Two statements were slow. A single one proves nothing: the machine may have been busy, or the cache cold.
+    is_confirmed: bool,
     /// When to read everything again.
     full_at: Option<Instant>,
     /// How far back from now the marks reach after a full read has timed out. Doubles as long as reads stay cheap.
@@ -35,8 +37,10 @@ pub(super) struct LowMark {
 }
 
 pub(super) struct Found {
-    /// `None`: the statement reached its time limit.
+    /// How long counting took. `None`: the statement reached its time limit.
     pub took: Option<Duration>,
+    /// How long it took to find the oldest ready job.
+    pub first_job_took: Duration,
     pub now: DateTime<Utc>,
     /// When the oldest ready job became due.
     pub first_ready: Option<DateTime<Utc>>,
@@ -58,6 +62,7 @@ impl LowMark {
     pub(super) fn update(&mut self, is_full: bool, found: &Found, limit: Duration) {
         let took = found.took.unwrap_or(limit);
         if is_full {
+            self.is_confirmed = took > SLOW && (self.is_slow() || found.first_job_took > SLOW / 2);
             self.full_took = took;
             self.pin = self.pin.take().filter(|_| self.is_slow());
             self.full_at = self.is_slow().then(|| Instant::now() + took * SHARE);
@@ -93,6 +98,6 @@ impl LowMark {
 
     pub(super) fn old_snapshot(&self) -> Option<OldSnapshot> {
         let read_ms = self.full_took.as_secs_f64() * 1e3;
-        self.pin.clone().filter(|_| self.is_slow()).map(|pin| OldSnapshot { pin, read_ms })
+        self.pin.clone().filter(|_| self.is_confirmed).map(|pin| OldSnapshot { pin, read_ms })
     }
 }

@@ -60,7 +60,7 @@ async fn is_read(session: &Session, queue: &Queue, kept: &Kept) {
     assert_eq!(queue.missing_figures().all().collect::<Vec<_>>(), [], "a small table needs no index");
 
     // the first of five became due 9 minutes ago, the first of four is due in an hour
-    let oldest = queue.oldest_ready(session).await.unwrap().unwrap();
+    let oldest = queue.oldest_ready(session).await.unwrap().0.unwrap();
     assert!((530.0..600.0).contains(&oldest), "{oldest}");
     let next = queue.next_scheduled(session).await.unwrap().unwrap();
     assert!((3500.0..3620.0).contains(&next), "{next}");

@@ -94,7 +94,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
         queue.earliest_of(session, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
         Earliest::DueNow
     );
-    assert!(queue.oldest_ready(session).await.unwrap().unwrap() >= 0.0);
+    assert!(queue.oldest_ready(session).await.unwrap().0.unwrap() >= 0.0);
 
     // claim and done, fenced
     let late = claim_one(session, queue, "w", OVER).await;

@@ -90,7 +90,7 @@ async fn the_oldest_ready_job_is_measured_from_when_it_became_due() {
     for (name, due) in [("jobs", "run_at"), ("outbox", "next_attempt_at")] {
         let (db, session, queue) = with_queue(name).await;
         let client = db.connect().await;
-        assert_eq!(queue.oldest_ready(&session).await.unwrap(), None, "unknown is not zero");
+        assert_eq!(queue.oldest_ready(&session).await.unwrap().0, None, "unknown is not zero");
         assert_eq!(queue.next_scheduled(&session).await.unwrap(), None);
         let kind = if name == "jobs" { "job_type" } else { "topic" };
         run(
@@ -102,7 +102,7 @@ async fn the_oldest_ready_job_is_measured_from_when_it_became_due() {
             ),
         )
         .await;
-        let age = queue.oldest_ready(&session).await.unwrap().unwrap();
+        let age = queue.oldest_ready(&session).await.unwrap().0.unwrap();
         assert!((5.0..65.0).contains(&age), "{age}");
         let next = queue.next_scheduled(&session).await.unwrap().unwrap();
         assert!((3540.0..=3600.0).contains(&next), "{next}");
@@ -110,13 +110,13 @@ async fn the_oldest_ready_job_is_measured_from_when_it_became_due() {
         assert_eq!(queue.counts(&session, 9).await.unwrap().scheduled, Some((1, false)));
         // held jobs are not waiting, however old they are
         claim_one(&session, &queue, "w", OVER).await;
-        assert_eq!(queue.oldest_ready(&session).await.unwrap(), None);
+        assert_eq!(queue.oldest_ready(&session).await.unwrap().0, None);
     }
     // without a time of its own, a message is due at its creation
     let (db, session, queue) = with_queue("outbox").await;
     let insert = "insert into pgwake.outbox (topic, created_at) values ('x', now() - interval '100 s')";
     run(&db.connect().await, insert).await;
-    let age = queue.oldest_ready(&session).await.unwrap().unwrap();
+    let age = queue.oldest_ready(&session).await.unwrap().0.unwrap();
     assert!((100.0..160.0).contains(&age), "{age}");
 }
 
@@ -134,7 +134,7 @@ async fn an_infinite_time_never_breaks_a_figure() {
          ('b', 'running', 'w', '-infinity', gen_random_uuid())",
     )
     .await;
-    let age = queue.oldest_ready(&session).await.unwrap().unwrap();
+    let age = queue.oldest_ready(&session).await.unwrap().0.unwrap();
     assert!((7.0..67.0).contains(&age), "{age}");
     let next = queue.next_scheduled(&session).await.unwrap().unwrap();
     assert!((1.0..=60.0).contains(&next), "{next}");
@@ -224,7 +224,7 @@ async fn every_figure_can_be_read_on_a_read_only_session() {
     assert_eq!(queue.counts(&stats, 9).await.unwrap().running, Some((1, false)));
     assert_eq!(queue.counts(&stats, 9).await.unwrap().expired, Some((0, false)));
     assert_eq!(queue.counts(&stats, 9).await.unwrap().failed, Some((0, false)));
-    assert!(queue.oldest_ready(&stats).await.unwrap().is_some());
+    assert!(queue.oldest_ready(&stats).await.unwrap().0.is_some());
     assert_eq!(queue.next_scheduled(&stats).await.unwrap(), None);
     assert_eq!(queue.leases(&stats, 9).await.unwrap().len(), 1);
     assert!(queue.arrived(&stats).await.unwrap().is_some());

@@ -93,7 +93,7 @@ pub(super) async fn wakeups_lost(fixture: &Fixture<'_>) -> Result<Report, DemoEr
     let bound = FALLBACK + SLACK;
     let oldest = Cell::new(0.0_f64);
     let tally = async || {
-        let age = fixture.queue.oldest_ready(&fixture.session).await?;
+        let (age, _) = fixture.queue.oldest_ready(&fixture.session).await?;
         oldest.set(oldest.get().max(age.unwrap_or(0.0)));
         fixture.queue.tally(&fixture.session).await
     };

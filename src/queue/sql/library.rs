@@ -253,10 +253,10 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// Seconds since the first job of a state became due, or until it does. $1 mark for ready jobs.
+    /// Seconds since the first job of a state became due, or until it does, and the execution time. $1 mark for ready jobs.
     fn edge(&self, state: JobState, lacking: bool) -> String {
         if self.l.sources(state).is_empty() || lacking {
-            return "select null::float8 where false".to_owned();
+            return format!("select null::float8, {TOOK}");
         }
         let firsts = self.select_each(state, "\nunion all ", |source| {
             let (rows, due) = (self.rows(source), self.due(source));
@@ -269,7 +269,9 @@ impl LibraryBuilder<'_> {
         let now = self.l.now();
         let interval =
             if state == JobState::Ready { format!("{now} - due") } else { format!("due - {now}") };
-        format!("select extract(epoch from {interval})::float8 from ({firsts}) firsts order by due limit 1")
+        format!(
+            "select (select extract(epoch from {interval})::float8 from ({firsts}) firsts order by due limit 1),\n       {TOOK}"
+        )
     }
 
     /// $1 limit, $2 mark.
