@@ -195,7 +195,8 @@ impl Steps {
         });
         let Some((worker, lane, done)) = ends.max_by_key(|(_, _, done)| done.at) else { return Vec::new() };
         let Step::Finished { id: Some(job), .. } = &done.step else { return Vec::new() };
-        let is_claim = |m: &&TimedStep| matches!(&m.step, Step::Claimed { id, .. } if id == job);
+        let is_claim =
+            |m: &&TimedStep| m.at <= done.at && matches!(&m.step, Step::Claimed { id, .. } if id == job);
         let Some(claimed) = lane.iter().rfind(is_claim) else { return Vec::new() };
         let before = lane.iter().rev().skip_while(|m| m.at >= claimed.at);
         let woken = before.take_while(|m| matches!(m.step, Step::Heard(_) | Step::Looked(_))).last();
@@ -429,6 +430,10 @@ mod tests {
             ]
         );
         assert!(one_job().path(at(1_400)).is_empty(), "it isn't done yet");
+        let mut retried = one_job();
+        let moments = vec![TimedStep { at: at(2_500), step: claimed("7") }];
+        retried.add(Moments { queue: "jobs".to_owned(), who: worker("a"), moments });
+        assert_eq!(retried.path(at(2_000)), one_job().path(at(2_000)), "a later claim doesn't matter");
     }
 
     #[test]
