@@ -196,17 +196,18 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
     answer("healthy", Level::Ok, "healthy", format!("{rates} · {}{end}", facts.waiting()))
 }
 
-/// Rounds a forecast coarsely so that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. Uses `≥` if the
-/// job count is only a lower bound.
+/// Rounds a forecast coarsely so that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. If the job count is
+/// only a lower bound, the forecast gets a `≥` and is rounded down.
 fn roughly(seconds: f64, exact: bool) -> String {
-    let mark = if exact { "~" } else { "≥" };
-    let steps = |by: f64| (seconds / by).ceil() * by;
+    let (mark, round): (_, fn(f64) -> f64) = if exact { ("~", f64::ceil) } else { ("≥", f64::floor) };
+    let steps = |by: f64| round(seconds / by) * by;
     match seconds {
-        s if s < 10.0 && exact => "<10s".to_owned(),
-        s if s <= 50.0 => format!("{mark}{:.0}s", steps(10.0)),
-        s if s <= 540.0 => format!("{mark}{:.0}m", steps(60.0) / 60.0),
-        s if s <= 3300.0 => format!("{mark}{:.0}m", steps(300.0) / 60.0),
-        s if s <= 82_800.0 => format!("{mark}{:.0}h", steps(3600.0) / 3600.0),
+        ..10.0 if exact => "<10s".to_owned(),
+        ..10.0 => format!("{mark}{:.0}s", steps(1.0)),
+        _ if steps(10.0) < 60.0 => format!("{mark}{:.0}s", steps(10.0)),
+        _ if steps(60.0) < 600.0 => format!("{mark}{:.0}m", steps(60.0) / 60.0),
+        _ if steps(300.0) < 3600.0 => format!("{mark}{:.0}m", steps(300.0) / 60.0),
+        _ if steps(3600.0) < 86_400.0 => format!("{mark}{:.0}h", steps(3600.0) / 3600.0),
         _ => format!("{mark}{:.0}d", steps(86_400.0) / 86_400.0),
     }
 }

@@ -104,6 +104,15 @@ fn a_healthy_queue_says_how_the_work_flows() {
     expect(&with(100.0, 401.0, 0.4), "healthy", Level::Ok, "100/s in · 401/s done");
     expect(&with(100.0, 401.0, 0.4), "healthy", Level::Ok, "empty in <10s");
     expect(&with(100.0, 110.0, 0.4), "healthy", Level::Ok, "empty in ~3m");
+    let capped = after(|t, s| {
+        busy_queue(t, s);
+        s.counts.ready = Reading::at_least(10_000, s.taken_at);
+        s.vitals.oldest_ready = Reading::exact(Some(0.4), s.taken_at);
+        s.flow.arrived = Reading::exact(100.0, s.taken_at);
+        s.flow.done = Reading::exact(200.0, s.taken_at);
+    });
+    // At least 100 s isn't at least 2 min.
+    expect(&capped, "healthy", Level::Ok, "empty in ≥1m");
     assert!(!diagnose(&with(100.0, 102.0, 0.4)).detail.contains("empty in"), "that is noise");
     expect(&with(401.0, 100.0, 0.4), "healthy", Level::Ok, "");
     expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Warn, "grows by 301/s");
