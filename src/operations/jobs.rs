@@ -155,6 +155,12 @@ async fn preview_matching(
         JobAction::GiveUp => "waiting job",
         JobAction::RunNow => "scheduled job",
     };
+    if jobs.is_empty() && more {
+        let searched = counted(MOST.unsigned_abs(), what);
+        return Err(Error::NotApplicable(format!(
+            "none of the first {searched} matches, and the others weren't searched; choose a type or an age"
+        )));
+    }
     let at_least = if more { "≥" } else { "" };
     preview.target = format!("{at_least}{}{}", counted(jobs.len() as u64, what), describe_match(only));
     preview.effect = preview.effect.replacen("It ", "Each job ", 1);

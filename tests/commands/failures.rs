@@ -101,3 +101,18 @@ async fn an_interrupted_careful_retry_says_what_was_done() {
     assert_eq!(screen.end().0, 1);
     assert_eq!(counts(&db).await, "failed 38, ready 5");
 }
+
+#[tokio::test]
+async fn a_search_that_stops_at_its_limit_doesnt_say_that_nothing_matches() {
+    let db = migrated().await;
+    sql(
+        &db.connect().await,
+        "set statement_timeout = 0;
+         insert into pgwake.jobs (job_type, status, attempts, finished_at, last_error)
+         select 'mail', 'failed', 5, now(), 'timeout' from generate_series(1, 100001)",
+    )
+    .await;
+    let ran =
+        run(&["job", "retry", "--error", "SMTP", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
+    assert!(ran.code == 1 && ran.err.contains("the others weren't searched"), "{ran:?}");
+}
