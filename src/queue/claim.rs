@@ -313,10 +313,8 @@ impl Queue {
     }
 }
 
-/// Compares ids as numbers if they are numbers, otherwise by length and then as text.
-pub(crate) fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
-    if let (Ok(a), Ok(b)) = (a.parse::<i64>(), b.parse::<i64>()) {
-        return a.cmp(&b);
-    }
-    a.len().cmp(&b.len()).then_with(|| a.cmp(b))
+/// Sorts numeric ids by value, and before all other ids. Those are sorted by length and then as text.
+pub fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
+    let key = |id: &str| (id.parse::<i64>().map_err(drop), id.len());
+    key(a).cmp(&key(b)).then_with(|| a.cmp(b))
 }

@@ -32,7 +32,7 @@ mod workers;
 use std::sync::Arc;
 
 pub use check_plans::CheckedStatement;
-pub(crate) use claim::compare_ids;
+pub use claim::compare_ids;
 pub use claim::{Claim, ClaimRequest, Earliest, Job, JobFilter, Mark};
 pub use detect::open_all;
 pub use enqueue::NewJob;

@@ -371,3 +371,18 @@ fn a_recording_that_is_one_endless_line_is_not_read_into_memory() {
         recording::read(std::io::BufReader::new(std::io::Read::chain(head, Endless { given: 0 }))).unwrap();
     assert!(read.broken.is_some_and(|why| why.starts_with("line 2: ")));
 }
+
+proptest! {
+    /// Sorting may panic if the order has a cycle.
+    #[test]
+    fn the_order_of_job_ids_has_no_cycle(ids in proptest::collection::vec("[-01a]{1,3}", 3..12)) {
+        let is_before = |a: &str, b: &str| pgwake::queue::compare_ids(a, b).is_lt();
+        for a in &ids {
+            for b in ids.iter().filter(|b| is_before(a, b)) {
+                for c in ids.iter().filter(|c| is_before(b, c)) {
+                    prop_assert!(is_before(a, c), "{a} < {b} < {c}");
+                }
+            }
+        }
+    }
+}
