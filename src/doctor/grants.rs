@@ -67,7 +67,7 @@ pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check
     let Some(row) = rows.first() else {
         return Ok(Check::unknown("grants", "the table no longer exists"));
     };
-    let role = quote_ident(&clean(row.field(0)?));
+    let role = quote_ident(row.field(0)?);
     let (relation, schema) = (p.relation(), quote_ident(&p.schema));
     let columns: Vec<String> = row.field::<Vec<String>>(4)?.iter().map(|c| quote_ident(c)).collect();
     let (unreadable, unwritable): (Vec<String>, Vec<String>) = (row.field(5)?, row.field(6)?);
@@ -86,6 +86,7 @@ pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check
         missing.iter().flatten().map(|grant| format!("grant {grant} to {role};")).collect()
     };
     let (watch, act) = (statements(&to_watch), statements(&to_act));
+    let role = clean(&role);
     Ok(if !watch.is_empty() {
         Check::fail("grants", format!("{role} can't read everything it needs to watch this queue"))
             .advice("ask the owner of the table to run")

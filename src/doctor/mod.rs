@@ -20,7 +20,7 @@ use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 use crate::sampler::server_figures;
-use crate::text::clean_block;
+use crate::text::{clean_block, printable_sql};
 
 const STATEMENT: Duration = Duration::from_secs(2);
 /// Time limit of one check with all its statements.
@@ -178,7 +178,8 @@ impl Checks<'_> {
             self.found.insert(0, lost);
         }
         for f in &mut self.found {
-            for text in f.sql.iter_mut().chain(&mut f.advice).chain([&mut f.found]) {
+            f.sql.iter_mut().for_each(|sql| *sql = printable_sql(sql));
+            for text in f.advice.iter_mut().chain([&mut f.found]) {
                 *text = clean_block(text);
             }
         }

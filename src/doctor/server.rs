@@ -117,8 +117,9 @@ pub(super) async fn connections(session: &Session) -> Result<Vec<Check>, Error> 
         Check::pass("connections", text)
     }];
     if limit >= 0 && (is_nearly_full(own, limit) || limit < SESSIONS_NEEDED) {
-        let role = quote_ident(&clean(row.field(3)?));
-        let text = format!("{role} may have {limit} and has {own} now: new sessions may be refused");
+        let role = quote_ident(row.field(3)?);
+        let text =
+            format!("{} may have {limit} and has {own} now: new sessions may be refused", clean(&role));
         out.push(
             Check::warn("connections", text)
                 .advice(format!(
@@ -159,7 +160,7 @@ pub(super) async fn schema(session: &Session) -> Result<Check, Error> {
     }
     let newest = queue::newest_version();
     if history == Some(false) {
-        let role = quote_ident(&clean(row.field(2)?));
+        let role = quote_ident(row.field(2)?);
         return Ok(Check::unknown("schema", "its version is hidden from this role")
             .sql(format!("grant select on pgwake.schema_history to {role};")));
     }

@@ -17,8 +17,7 @@ pub(super) async fn settings(session: &Session) -> Result<Vec<Check>, Error> {
     let mut out = Vec::new();
     for row in &rows {
         // ALTER ROLE … IN DATABASE overrides settings made for only the role or only the database
-        let scope = clean(row.field(3)?);
-        out.extend(judge_setting(row.field(0)?, row.field(1)?, row.field(2)?, &scope));
+        out.extend(judge_setting(row.field(0)?, row.field(1)?, row.field(2)?, row.field(3)?));
     }
     out.sort_by_key(|f| std::cmp::Reverse(f.standing));
     Ok(or_pass(out, "settings", "none that harms a queue"))

@@ -18,7 +18,7 @@ const DEAD: u64 = 10_000;
 pub(super) async fn row_security(session: &Session, queue: &Queue) -> Result<Check, Error> {
     let sql = "select row_security_active(to_regclass($1)), current_user::text";
     let row = session.query_one(sql, &[(&queue.profile().relation(), Type::TEXT)]).await?;
-    let role = quote_ident(&clean(row.field(1)?));
+    let role = quote_ident(row.field(1)?);
     Ok(if row.field(0)? {
         Check::warn("row security", "active: this role may not see all jobs, so counts may be partial")
             .advice("add a policy that shows it all rows, or ask a superuser to run")
@@ -71,32 +71,23 @@ pub(super) async fn triggers(session: &Session, queue: &Queue) -> Result<Vec<Che
     const CHECK: &str = "triggers";
     let relation = queue.profile().relation();
     let mut out = Vec::new();
-    for t in queue.notify_triggers(session).await? {
-        let name = &t.name;
-        let disable = format!("alter table {relation} disable trigger {};", quote_ident(name));
-        if t.carries_row {
-            let text =
-                format!("{name} sends the row in the notification: adding a job over 8000 bytes fails");
-            out.push(
-                Check::warn(CHECK, text)
-                    .advice("send an empty payload, as workers read the table; until then, disable it")
-                    .sql_all(ddl(queue, disable)),
-            );
-        } else if t.per_row {
-            let text =
-                format!("{name} notifies once for each row: adding 1000 jobs can send 1000 notifications");
-            out.push(Check::warn(CHECK, text).advice("make it a trigger FOR EACH STATEMENT"));
-        }
-    }
-    for (name, sends_row) in queue.disabled_triggers(session).await? {
-        let (shown, quoted) = (clean(&name), quote_ident(&name));
-        out.push(if sends_row {
-            Check::warn(CHECK, format!("{shown} is disabled, and would send the row in the notification"))
+    for (t, is_disabled) in queue.raw_notify_triggers(session).await? {
+        let (name, quoted) = (clean(&t.name), quote_ident(&t.name));
+        let warn = |text: &str| Check::warn(CHECK, format!("{name} {text}"));
+        out.push(match (is_disabled, t.carries_row) {
+            (false, true) => warn("sends the row in the notification: adding a job over 8000 bytes fails")
+                .advice("send an empty payload, as workers read the table; until then, disable it")
+                .sql_all(ddl(queue, format!("alter table {relation} disable trigger {quoted};"))),
+            (false, false) if t.per_row => {
+                warn("notifies once for each row: adding 1000 jobs can send 1000 notifications")
+                    .advice("make it a trigger FOR EACH STATEMENT")
+            }
+            (false, false) => continue,
+            (true, true) => warn("is disabled, and would send the row in the notification")
                 .advice("if nothing needs it, drop it")
-                .sql_all(ddl(queue, format!("drop trigger {quoted} on {relation};")))
-        } else {
-            Check::warn(CHECK, format!("{shown} is disabled: what it did for new jobs no longer happens"))
-                .sql_all(ddl(queue, format!("alter table {relation} enable trigger {quoted};")))
+                .sql_all(ddl(queue, format!("drop trigger {quoted} on {relation};"))),
+            (true, false) => warn("is disabled: what it did for new jobs no longer happens")
+                .sql_all(ddl(queue, format!("alter table {relation} enable trigger {quoted};"))),
         });
     }
     Ok(or_pass(out, CHECK, "no problem found"))

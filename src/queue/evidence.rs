@@ -77,14 +77,6 @@ impl Queue {
         })
     }
 
-    /// Names of the table's disabled triggers. `true`: the trigger would send whole rows in notifications, so it should stay
-    /// disabled.
-    pub async fn disabled_triggers(&self, session: &Session) -> Result<Vec<(String, bool)>, Error> {
-        let mut rows = self.notifiers(session).await?;
-        rows.retain(|r| r.field(4).unwrap_or(false));
-        rows.iter().map(|r| Ok((r.field(0)?, r.field(3)?))).collect()
-    }
-
     /// Names of time columns without a time zone, and the zone in which this session reads them.
     pub async fn times_without_zone(&self, session: &Session) -> Result<(Vec<String>, String), Error> {
         let sql =
@@ -106,27 +98,30 @@ impl Queue {
     }
 
     pub async fn notify_triggers(&self, session: &Session) -> Result<Vec<NotifyTrigger>, Error> {
-        let mut rows = self.notifiers(session).await?;
-        rows.retain(|r| !r.field::<bool>(4).unwrap_or(false));
-        rows.iter()
-            .map(|r| {
-                Ok(NotifyTrigger {
-                    name: clean(r.field(0)?),
-                    function: clean(r.field(1)?),
-                    per_row: r.field(2)?,
-                    carries_row: r.field(3)?,
-                })
-            })
-            .collect()
+        let all = self.raw_notify_triggers(session).await?.into_iter();
+        let enabled = all.filter_map(|(trigger, is_disabled)| (!is_disabled).then_some(trigger));
+        Ok(enabled
+            .map(|t| NotifyTrigger { name: clean(&t.name), function: clean(&t.function), ..t })
+            .collect())
     }
 
-    async fn notifiers(&self, session: &Session) -> Result<Vec<Row>, Error> {
+    /// Triggers that notify, and whether each is disabled. Their names aren't cleaned, so that SQL can refer to them.
+    pub async fn raw_notify_triggers(
+        &self,
+        session: &Session,
+    ) -> Result<Vec<(NotifyTrigger, bool)>, Error> {
         let p = self.profile();
         let of_library = self.inner.library.job.payload.as_deref().and_then(|sql| sql.strip_prefix("t."));
         let payload = p.columns.payload.as_deref().or(of_library).unwrap_or("");
         let params: [Param<'_>; 3] =
             [(&p.relation(), Type::TEXT), (&payload, Type::TEXT), (&TRIGGERS, Type::INT8)];
-        session.query(NOTIFIERS, &params).await
+        let read = |row: &Row| {
+            let (name, function) = (row.field(0)?, row.field(1)?);
+            let trigger =
+                NotifyTrigger { name, function, per_row: row.field(2)?, carries_row: row.field(3)? };
+            Ok((trigger, row.field(4)?))
+        };
+        session.query(NOTIFIERS, &params).await?.iter().map(read).collect()
     }
 }
 

@@ -1,5 +1,7 @@
 //! Quotes SQL identifiers and literals, and checks channel names. Manual: "SQL Syntax, Lexical Structure".
 
+use super::clean::{clean, clean_block};
+
 /// Longest channel name, in bytes (NAMEDATALEN - 1). Longer names are rejected, because LISTEN would silently truncate
 /// them and never get a wake-up.
 const CHANNEL_MAX_BYTES: usize = 63;
@@ -53,4 +55,30 @@ pub fn quote_shell(value: &str) -> String {
         return value.to_owned();
     }
     format!("'{}'", value.replace('\'', "'\\''"))
+}
+
+/// Makes a statement safe to print without changing what it does. A quoted name that a terminal would obey or hide is
+/// written with escapes, as `U&"a\+00001B"`.
+pub fn printable_sql(mut sql: &str) -> String {
+    let mut out = String::new();
+    while let Some(start) = sql.find(['"', '\'']) {
+        let (quote, mut end) = (&sql[start..=start], start);
+        // A doubled quote continues the name.
+        while sql[end..].starts_with(quote) {
+            end = sql[end + 1..].find(quote).map_or(sql.len(), |at| end + at + 2);
+        }
+        out += &sql[..start];
+        let quoted = &sql[start..end];
+        if quote == "\"" && clean(quoted) != quoted {
+            let escape = |c: char| match c {
+                '!'..='[' | ']'..='~' => c.to_string(),
+                _ => format!("\\+{:06X}", c as u32),
+            };
+            out += &format!("U&{}", quoted.chars().map(escape).collect::<String>());
+        } else {
+            out += quoted;
+        }
+        sql = &sql[end..];
+    }
+    clean_block(&(out + sql))
 }

@@ -12,7 +12,9 @@ mod width;
 
 pub use clean::{clean, clean_block};
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};
-pub use ident::{channel_problem, qualified, quote_conninfo, quote_ident, quote_literal, quote_shell};
+pub use ident::{
+    channel_problem, printable_sql, qualified, quote_conninfo, quote_ident, quote_literal, quote_shell,
+};
 pub use secret::{holds_secret, without_secrets};
 pub use statement::without_literals;
 pub use time::{keep_text, parse_keep, parse_time, time_text};

@@ -165,3 +165,39 @@ async fn a_server_that_goes_silent_half_way_is_a_failure_and_does_not_hold_the_c
         assert_eq!(report.trouble(check, "not checked")["standing"], "unknown");
     }
 }
+
+#[tokio::test]
+async fn sql_for_odd_names_is_safe_to_print_and_works_when_pasted() {
+    let server = server(&[]);
+    let db = migrated_on(&server).await;
+    let admin = db.connect().await;
+    let (trigger, role) = ("\"a\x1b[2J\n'\\ \"\"\u{202e}\"", "\"two  spaces\x07\"");
+    sql(
+        &admin,
+        &format!(
+            "create function public.send_row() returns trigger language plpgsql as
+               $$ begin perform pg_notify('c', row_to_json(new)::text); return new; end $$;
+             create trigger {trigger} after insert on pgwake.jobs for each row execute function public.send_row();
+             create role {role} login"
+        ),
+    )
+    .await;
+    let assert_printable = |conninfo: &str| {
+        for format in [&["doctor"][..], &["doctor", "--json"]] {
+            let out = crate::program::run(&[format, &[conninfo]].concat(), &[], "").out;
+            assert!(!out.contains(['\x1b', '\x07', '\u{202e}']), "{out:?}");
+        }
+    };
+    // The first fix disables the trigger, and the second drops it.
+    for problem in ["sends the row", "is disabled"] {
+        assert_printable(db.conninfo());
+        paste(&admin, doctor(db.conninfo(), &[]).trouble("triggers", problem)).await;
+    }
+    assert!(!doctor(db.conninfo(), &[]).has_trouble("triggers"));
+
+    let limited = format!("{} user='two  spaces\x07'", db.conninfo());
+    sql(&admin, &format!("alter role {role} connection limit 3")).await;
+    assert_printable(&limited);
+    paste(&admin, doctor(&limited, &[]).trouble("connections", "may have 3")).await;
+    assert!(!doctor(&limited, &[]).has_trouble("connections"));
+}
