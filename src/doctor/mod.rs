@@ -4,9 +4,9 @@
 
 mod channel;
 mod grants;
+mod queue_checks;
 mod server;
 mod settings;
-mod table;
 
 use std::time::Duration;
 
@@ -52,22 +52,22 @@ pub async fn run_checks(
     for queue in &queues {
         let from = checks.found.len();
         checks.run("grants", grants::queue_grants(session, queue.profile())).await;
-        checks.run("row security", table::row_security(session, queue)).await;
+        checks.run("row security", queue_checks::row_security(session, queue)).await;
         if queue.profile().library.is_some() {
-            checks.run("indexes", table::library_indexes(queue)).await;
+            checks.run("indexes", queue_checks::library_indexes(queue)).await;
         } else {
-            checks.run("claim index", table::claim_index(session, queue)).await;
+            checks.run("claim index", queue_checks::claim_index(session, queue)).await;
         }
-        checks.run("invalid indexes", table::invalid_indexes(session, queue)).await;
-        checks.run("time columns", table::time_columns(session, queue)).await;
-        checks.run("triggers", table::triggers(session, queue)).await;
+        checks.run("invalid indexes", queue_checks::invalid_indexes(session, queue)).await;
+        checks.run("time columns", queue_checks::time_columns(session, queue)).await;
+        checks.run("triggers", queue_checks::triggers(session, queue)).await;
         if queue.profile().library.is_none() {
-            checks.run("unclaimable jobs", table::unclaimable_jobs(session, queue)).await;
+            checks.run("unclaimable jobs", queue_checks::unclaimable_jobs(session, queue)).await;
         }
-        checks.run("vacuum", table::vacuum(session, queue, worker)).await;
+        checks.run("vacuum", queue_checks::vacuum(session, queue, worker)).await;
         if queue.profile().library.is_none() {
-            checks.run("workers", table::workers(session, queue)).await;
-            checks.run("leases", table::leases(session, queue)).await;
+            checks.run("workers", queue_checks::workers(session, queue)).await;
+            checks.run("leases", queue_checks::leases(session, queue)).await;
         }
         checks.found.push(channel::queue_channel(queue));
         for finding in &mut checks.found[from..] {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::inflight::Stage;
 use super::run::{CONTENDED_PAUSE, HandlerResult, Run};
-use super::scan::ServedQueue;
+use super::served_queue::ServedQueue;
 use super::sessions::{HeadCheck, Outcome, SentClaim, SessionId, SessionSlot};
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
 use crate::postgres::{Backoff, Error};

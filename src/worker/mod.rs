@@ -25,7 +25,7 @@ mod prune;
 mod record_results;
 mod results;
 mod run;
-mod scan;
+mod served_queue;
 mod sessions;
 mod shutdown;
 mod stats;

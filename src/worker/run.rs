@@ -20,7 +20,7 @@ use super::debounce::Debounce;
 use super::handler::{AnyHandler, HandlerError};
 use super::inflight::{InFlight, Key, time_asleep};
 use super::results::Deferrals;
-use super::scan::ServedQueue;
+use super::served_queue::ServedQueue;
 use super::sessions::{Answer, Answers, Outcome, SessionId, SessionSlot};
 use super::stats::{CLAIMS_WINDOW, Pace, RECOVERY_WINDOW, Times};
 use super::{Setup, Summary};

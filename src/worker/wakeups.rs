@@ -5,7 +5,7 @@ use std::time::Instant;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 
 use super::run::{LISTEN_PATIENCE, Reconnect, Run};
-use super::scan::fallback_pause;
+use super::served_queue::fallback_pause;
 use crate::model::{ScanReason, Step, Wake};
 use crate::postgres::ListenState;
 

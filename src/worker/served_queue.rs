@@ -1,4 +1,4 @@
-//! Tracks each queue's scan: why it runs, and where its claims start. A scan claims jobs until none is due.
+//! A worker's state for one queue, such as why its scan runs and where claims start. A scan claims jobs until none is due.
 //!
 //! * Due order: jobs sorted by due time, oldest first. The head is the start of this order.
 //! * Mark: a due time below which all jobs have probably been claimed. Most claims start at the mark, which is fast
