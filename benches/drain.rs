@@ -387,7 +387,7 @@ impl Bench {
             let began = Instant::now();
             let claim = self
                 .queue
-                .claim_request(
+                .claim_with(
                     session,
                     &ClaimRequest { from, only_waiting, ..ClaimRequest::new("bench", 10, LEASE) },
                 )
@@ -403,7 +403,7 @@ impl Bench {
                 for (i, only_waiting) in [(3, false), (4, true)] {
                     let began = Instant::now();
                     let which = JobFilter::default();
-                    self.queue.earliest_of(session, last, &which, only_waiting).await.unwrap();
+                    self.queue.next_due(session, last, &which, only_waiting).await.unwrap();
                     all[i].push(began.elapsed().as_secs_f64() * 1000.0);
                 }
             }

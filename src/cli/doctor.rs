@@ -27,14 +27,14 @@ pub struct DoctorArgs {
 
 /// Explains why there is no connection. If a grant would help, suggests it.
 fn connection_failure(conninfo: &Conninfo, error: &Error) -> Check {
-    let finding = Check::fail("connection", error.to_string());
+    let check = Check::fail("connection", error.to_string());
     if error.sqlstate() == Some(sqlstate::INSUFFICIENT_PRIVILEGE) {
         let (database, role) = (quote_ident(&conninfo.dbname), quote_ident(&conninfo.user));
-        return finding
+        return check
             .advice("ask the owner of the database to run")
             .sql(format!("grant connect on database {database} to {role};"));
     }
-    finding
+    check
 }
 
 pub(super) async fn run(connect: &Connect, args: DoctorArgs) -> Outcome {

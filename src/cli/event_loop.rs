@@ -38,7 +38,7 @@ pub struct Appearance {
 }
 
 /// How long to wait for the network thread to pause before suspending, if no job commands are running.
-const PAUSE: Duration = Duration::from_millis(1800);
+const PAUSE_TIMEOUT: Duration = Duration::from_millis(1800);
 
 /// Extra time that job commands get to exit after SIGTERM before they're killed.
 pub(super) const COMMANDS_END: Duration = Duration::from_secs(4);
@@ -131,8 +131,8 @@ pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(
     terminal::watch_panics();
     let mut app = source.app();
     let names = themes.iter().map(|t| t.name().to_owned()).collect();
-    app.set_person(std::mem::take(&mut options.keys), names);
-    let mut session = Session {
+    app.set_keys_and_themes(std::mem::take(&mut options.keys), names);
+    let mut event_loop = EventLoop {
         app,
         source,
         start: options.start,
@@ -144,17 +144,18 @@ pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(
         own_intents: Vec::new(),
     };
     for text in options.notes {
-        session.add_event(Event::Note(crate::model::Note { warn: true, text: crate::text::clean(&text) }));
+        event_loop
+            .add_event(Event::Note(crate::model::Note { warn: true, text: crate::text::clean(&text) }));
     }
-    if !session.wait_for_connection(&mut signals).await? {
+    if !event_loop.wait_for_connection(&mut signals).await? {
         return Ok(());
     }
     let mut guard = Guard::enter().map_err(ScreenError::NoTerminal)?;
     if options.mouse {
         guard.take_mouse()?;
     }
-    session.measure(&guard);
-    session.run(&mut guard, &mut signals, &themes).await
+    event_loop.update_size(&guard);
+    event_loop.run(&mut guard, &mut signals, &themes).await
 }
 
 /// The current offset of the local time zone, in seconds east of UTC.
@@ -182,7 +183,7 @@ fn themes(options: &ScreenOptions) -> Result<Vec<Theme>, ThemeError> {
     Ok(themes)
 }
 
-struct Session {
+struct EventLoop {
     app: App,
     source: Source,
     start: Instant,
@@ -196,7 +197,7 @@ struct Session {
     own_intents: Vec<Intent>,
 }
 
-impl Session {
+impl EventLoop {
     async fn run(
         mut self,
         guard: &mut Guard,
@@ -295,7 +296,8 @@ impl Session {
             let is_busy = commands.as_ref().is_some_and(|commands| commands.running() > 0);
             let (begun, paused) = oneshot::channel();
             let _ = requests.send(Some(begun));
-            let _ = timeout(if is_busy { PAUSE + COMMANDS_END } else { PAUSE }, paused).await;
+            let _ =
+                timeout(if is_busy { PAUSE_TIMEOUT + COMMANDS_END } else { PAUSE_TIMEOUT }, paused).await;
         }
         guard.give_back();
         signals.suspend().await
@@ -304,14 +306,14 @@ impl Session {
     /// Retakes the terminal, then resumes the network thread: a process that waits for the terminal must not LISTEN.
     fn resume(&mut self, guard: &mut Guard) -> io::Result<()> {
         guard.take_again()?;
-        self.measure(guard);
+        self.update_size(guard);
         if let Some(pause) = &self.pause {
             let _ = pause.requests.send(None);
         }
         Ok(())
     }
 
-    fn measure(&mut self, guard: &Guard) {
+    fn update_size(&mut self, guard: &Guard) {
         if let Ok((width, height)) = guard.size() {
             self.update(Msg::Resize(width, height));
         }

@@ -56,7 +56,7 @@ impl Endpoint {
         match path {
             "/metrics" => Some(Page {
                 status: 200,
-                kind: CONTENT_TYPE,
+                content_type: CONTENT_TYPE,
                 text: self.with_exporter(|exporter, mono| exporter.text(mono)),
             }),
             "/" => Some(Page::plain(

@@ -235,11 +235,12 @@ async fn act(
         return say(format!("{place}would {word} {}\n{} {warnings}\n", preview.target, preview.effect));
     }
     if args.yes {
-        if preview.typing.is_some() && !args.live {
+        if preview.typed_confirmation.is_some() && !args.live {
             return Err(Some(format!("{warnings} Add --live to release it anyway")));
         }
     } else {
-        let (what, answer) = preview.typing.clone().unwrap_or_else(|| ("yes".to_owned(), "yes".to_owned()));
+        let (what, answer) =
+            preview.typed_confirmation.clone().unwrap_or_else(|| ("yes".to_owned(), "yes".to_owned()));
         let (target, effect) = (&preview.target, &preview.effect);
         let question = format!("{place}{word} {target}? {effect} {warnings}\nType {what} to confirm: ");
         let asked = tokio::task::spawn_blocking(move || ask_line(&question));

@@ -83,12 +83,12 @@ impl Demo {
             advice: lesson.advice().to_owned(),
             ..Guide::default()
         };
-        self.tell(Event::Guide(guide.clone()));
+        self.emit(Event::Guide(guide.clone()));
         let outcome = self.run_lesson(guide.clone(), lesson).await;
         if let Err(error) = &outcome {
             guide.expected.clear();
             guide.advice = format!("The lesson failed: {error}");
-            self.tell(Event::Guide(guide));
+            self.emit(Event::Guide(guide));
         }
         outcome
     }
@@ -120,7 +120,7 @@ impl Demo {
             Lesson::WakeUpsLost => stage.wake_ups_lost().await?,
         }
         stage.guide.until = Some(Utc::now());
-        self.tell(Event::Guide(stage.guide.clone()));
+        self.emit(Event::Guide(stage.guide.clone()));
         Ok((stage.guide, stage.steps))
     }
 
@@ -138,7 +138,7 @@ impl Demo {
         Ok(true)
     }
 
-    pub(super) fn tell(&self, event: Event) {
+    pub(super) fn emit(&self, event: Event) {
         if let Some(sink) = &self.worker_config.options.sink {
             sink.emit(event);
         }
@@ -160,7 +160,7 @@ impl Stage<'_> {
         self.acted = (Instant::now(), Utc::now());
         let moments = vec![TimedStep { at: self.acted.1, step }];
         let moments = Moments { queue: "jobs".to_owned(), who, moments };
-        self.demo.tell(Event::Moments(moments.clone()));
+        self.demo.emit(Event::Moments(moments.clone()));
         self.steps.push(moments);
     }
 
@@ -213,7 +213,7 @@ impl Stage<'_> {
         if let Some(next) = self.guide.expected.iter_mut().find(|e| e.outcome.is_none()) {
             next.outcome = Some((is_true, seconds));
         }
-        self.demo.tell(Event::Guide(self.guide.clone()));
+        self.demo.emit(Event::Guide(self.guide.clone()));
     }
 
     async fn expect(&mut self, is_true: impl Fn(&Self) -> bool) -> Result<(), DemoError> {

@@ -59,9 +59,9 @@ impl State {
     ) -> Option<bool> {
         let counted = std::mem::replace(&mut self.counted, false);
         // After a switchover, this server is a standby, and the old primary's problem is over.
-        let is_over = verdict.gap() == Some(Trouble::ONLY_PRIMARY);
+        let is_over = verdict.why_unjudged() == Some(Trouble::ONLY_PRIMARY);
         let verdict = if is_over { &Verdict::Good } else { verdict };
-        if verdict.gap().is_some() {
+        if verdict.why_unjudged().is_some() {
             return None;
         }
         let is_firing = self.phase.is_firing();

@@ -131,7 +131,7 @@ pub enum Verdict {
 
 impl Verdict {
     /// Why the finding couldn't be judged.
-    pub fn gap(&self) -> Option<&str> {
+    pub fn why_unjudged(&self) -> Option<&str> {
         match self {
             Self::Unknown(why) | Self::NotApplicable(why) => Some(why),
             _ => None,

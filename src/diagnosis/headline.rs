@@ -105,7 +105,11 @@ pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding
         .map(|(finding, _, judged)| (finding, judged))
         .collect();
     found.sort_by_key(|(finding, judged)| {
-        (judged.verdict.gap().is_some(), std::cmp::Reverse(finding.level), judged.verdict != Verdict::Bad)
+        (
+            judged.verdict.why_unjudged().is_some(),
+            std::cmp::Reverse(finding.level),
+            judged.verdict != Verdict::Bad,
+        )
     });
     found
 }
@@ -114,7 +118,7 @@ fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
     let found = problems(facts, alerts);
     let (finding, judged) = found.first()?;
     // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
-    if let Some(why) = judged.verdict.gap().filter(|why| *why != Trouble::ONLY_PRIMARY) {
+    if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {
         let detail = format!("this may still be true, but can't be checked: {why}");
         return Some(answer(finding.name, finding.level, finding.title, detail));
     }

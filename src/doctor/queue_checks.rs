@@ -38,8 +38,8 @@ pub(super) async fn claim_index(session: &Session, queue: &Queue) -> Result<Chec
     let rows = queue.table_facts(session).await?.and_then(|facts| facts.live);
     let text = "missing: every claim reads the whole table";
     let is_large = rows.is_some_and(|n| n >= LARGE);
-    let finding = if is_large { Check::fail(CHECK, text) } else { Check::warn(CHECK, text) };
-    Ok(finding.sql_all(missing))
+    let check = if is_large { Check::fail(CHECK, text) } else { Check::warn(CHECK, text) };
+    Ok(check.sql_all(missing))
 }
 
 /// Suggests a DDL statement, except for another library's table, which only that library's migrations should change.
@@ -239,10 +239,10 @@ pub(super) async fn library_indexes(queue: &Queue) -> Result<Vec<Check>, Error> 
     let mut out: Vec<Check> = Vec::new();
     for (part, why) in queue.missing_figures().unindexed() {
         let (why, sql) = why.split_once("; add: ").map_or((why, None), |(why, sql)| (why, Some(sql)));
-        let finding = Check::warn(CHECK, format!("{} isn't shown: {why}", part.key()));
+        let check = Check::warn(CHECK, format!("{} isn't shown: {why}", part.key()));
         out.push(match sql {
-            Some(sql) => finding.sql(format!("{sql};")),
-            None => finding,
+            Some(sql) => check.sql(format!("{sql};")),
+            None => check,
         });
     }
     Ok(or_pass(out, CHECK, "enough for every figure, or the table is small"))

@@ -67,9 +67,9 @@ fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<C
     let is_fatal = matches!(name, "autovacuum" | "track_counts");
     let standing = if is_fatal { Standing::Fail } else { Standing::Warn };
     let value = ms.map_or_else(|| value.to_owned(), |ms| age(ms / 1e3));
-    let finding = Check::new("settings", standing, format!("{name} = {value}: {harm}"));
+    let check = Check::new("settings", standing, format!("{name} = {value}: {harm}"));
     let by_hand = "remove it from the command line that starts the server, then restart the server";
-    Some(if sql.is_empty() { finding.advice(by_hand) } else { finding.sql_all(sql) })
+    Some(if sql.is_empty() { check.advice(by_hand) } else { check.sql_all(sql) })
 }
 
 /// A commit that waits for a missing standby holds the NOTIFY commit lock, and blocks all others that notify.
@@ -132,12 +132,12 @@ pub(super) async fn prepared_transactions(session: &Session) -> Result<Vec<Check
         let place =
             if database == here { String::new() } else { format!(" in database {}", clean(&database)) };
         let advice = format!("ask its owner{place} to commit it, or roll it back");
-        let finding = Check::warn(CHECK, text).advice(advice);
+        let check = Check::warn(CHECK, text).advice(advice);
         // suggest no SQL if `clean` changed the gid, because it couldn't be pasted
         out.push(if shown == gid {
-            finding.sql(format!("rollback prepared {};", quote_literal(&gid)))
+            check.sql(format!("rollback prepared {};", quote_literal(&gid)))
         } else {
-            finding
+            check
         });
     }
     Ok(or_pass(out, CHECK, "none has been open for more than 10 s"))

@@ -29,7 +29,7 @@ pub struct Limits {
     /// Timeout for receiving the request head.
     pub head_within: Duration,
     /// Timeout for the whole connection. Clients that read too slowly are cut off.
-    pub connection: Duration,
+    pub connection_timeout: Duration,
     pub connections: usize,
 }
 
@@ -39,7 +39,7 @@ impl Default for Limits {
             head: 16 * 1024,
             headers: 64,
             head_within: Duration::from_secs(3),
-            connection: Duration::from_secs(10),
+            connection_timeout: Duration::from_secs(10),
             connections: 64,
         }
     }
@@ -51,13 +51,13 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page {
     pub status: u16,
-    pub kind: &'static str,
+    pub content_type: &'static str,
     pub text: String,
 }
 
 impl Page {
     pub fn plain(status: u16, text: &str) -> Self {
-        Self { status, kind: "text/plain; charset=utf-8", text: format!("{text}\n") }
+        Self { status, content_type: "text/plain; charset=utf-8", text: format!("{text}\n") }
     }
 }
 
@@ -102,7 +102,7 @@ async fn connection(stream: TcpStream, pages: Pages, limits: Limits) {
         .keep_alive(false)
         .serve_connection(TokioIo::new(stream), answer);
     // Errors concern only this client.
-    let _ = timeout(limits.connection, connection).await;
+    let _ = timeout(limits.connection_timeout, connection).await;
 }
 
 fn host(request: &Request<Incoming>) -> Option<&str> {
@@ -131,7 +131,7 @@ fn answer(request: &Request<Incoming>, pages: &Pages) -> Response<Full<Bytes>> {
     let mut response = Response::new(Full::new(Bytes::from(page.text)));
     *response.status_mut() = StatusCode::from_u16(page.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(page.kind));
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(page.content_type));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     if !allowed {
         headers.insert(ALLOW, HeaderValue::from_static("GET, HEAD"));

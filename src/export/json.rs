@@ -82,7 +82,7 @@ fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
         "standby_behind_seconds": reading(&e.behind),
         "table_locks": reading(&e.table_locks),
         "locked_rows": reading(&e.locked_rows),
-        "oldest_snapshots": b.map(|b| reading(&b.pins)),
+        "oldest_snapshots": b.map(|b| reading(&b.vacuum_blockers)),
         "inconsistent_rows": b.map(|b| reading(&b.inconsistent)),
         "notify_triggers": b.map(|b| reading(&b.triggers)),
         "table": b.map(|b| reading(&b.table)),
@@ -105,7 +105,7 @@ fn reading<T: Serialize>(r: &Reading<T>) -> Value {
 /// The state is `unknown` if the alert can't be judged now and wasn't pending or firing before.
 fn alert_json(alert: &Finding, state: State, facts: Facts<'_>) -> Value {
     let judged = alert.judge(facts);
-    let unknown = judged.verdict.gap();
+    let unknown = judged.verdict.why_unjudged();
     let since = match state.phase {
         Phase::Ok => None,
         Phase::Pending { since } | Phase::Firing { since } => Some(since),

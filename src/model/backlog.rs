@@ -107,7 +107,8 @@ pub struct Backlog {
     pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
     /// Everything that keeps the server from removing dead rows or old WAL, oldest first.
-    pub pins: Reading<Vec<VacuumBlocker>>,
+    #[serde(rename = "pins")]
+    pub vacuum_blockers: Reading<Vec<VacuumBlocker>>,
     pub inconsistent: Reading<Inconsistent>,
     pub triggers: Reading<Vec<NotifyTrigger>>,
     pub pass_ms: f64,

@@ -10,7 +10,7 @@ pub mod bounds {
     /// Waiting sessions whose blockers are read, longest waits first.
     pub const WAITS: usize = 50;
     /// VACUUM blockers of each kind.
-    pub const PINS: usize = 30;
+    pub const VACUUM_BLOCKERS: usize = 30;
 }
 
 /// The lock that a session waits for, and who blocks it.
@@ -139,7 +139,8 @@ pub struct Evidence {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OldSnapshot {
-    pub pin: VacuumBlocker,
+    #[serde(rename = "pin")]
+    pub blocker: VacuumBlocker,
     /// Time that the server took to read the first jobs.
     pub read_ms: f64,
 }

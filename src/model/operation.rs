@@ -157,7 +157,7 @@ pub struct Preview {
     /// The statement, if there is one.
     pub sql: String,
     /// Typed confirmation: a label such as "the job id", and the text the user must type. `None`: Enter is enough.
-    pub typing: Option<(String, String)>,
+    pub typed_confirmation: Option<(String, String)>,
     /// Why the operation isn't possible. `None` if it is.
     pub refusal: Option<String>,
     #[serde(skip)]
@@ -173,7 +173,7 @@ impl Preview {
             facts: Vec::new(),
             warnings: Vec::new(),
             sql: String::new(),
-            typing: None,
+            typed_confirmation: None,
             refusal: None,
             jobs: Vec::new(),
         }

@@ -53,7 +53,8 @@ impl Operator {
         let (stopper, sink) = (self.stopper(), self.sink.clone());
         let (session, queue) = self.open_queue(name).await?;
         let many = matches!(which, Which::All(_));
-        let change = Change { action, many, live: preview.typing.is_some(), wake: true, audit: &audit };
+        let change =
+            Change { action, many, live: preview.typed_confirmation.is_some(), wake: true, audit: &audit };
         if matches!(which, Which::All(only) if only.careful) {
             return Ok(careful_retry::retry(session, queue, change, &preview.jobs, &stopper, &*sink).await);
         }
@@ -126,7 +127,7 @@ async fn preview_job(
         preview.warnings.push(format!(
             "This lease hasn't expired: {worker} may be running the job right now, and then it runs twice."
         ));
-        preview.typing = Some(("the job id".to_owned(), id.to_owned()));
+        preview.typed_confirmation = Some(("the job id".to_owned(), id.to_owned()));
     }
     Ok(())
 }
@@ -180,7 +181,7 @@ async fn preview_matching(
         preview.warnings.push(format!(
             "This includes leases that haven't expired. If {names} is still alive, its jobs run twice."
         ));
-        preview.typing = Some(("the worker's name".to_owned(), names));
+        preview.typed_confirmation = Some(("the worker's name".to_owned(), names));
     }
     preview.jobs = jobs;
     Ok(())

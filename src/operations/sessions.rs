@@ -34,8 +34,8 @@ pub fn preview_end(operation: Operation) -> Preview {
     ];
     let (target, warnings) = (session_name(std::slice::from_ref(&**s), s.pid), vec![blocks.clone()]);
     // Terminating rolls back the session's transaction, so one keypress isn't enough to confirm.
-    let typing = (*how == Ending::Terminate).then(|| ("the pid".to_owned(), s.pid.to_string()));
-    Preview { facts, warnings, typing, ..Preview::new(operation, target, effect) }
+    let typed_confirmation = (*how == Ending::Terminate).then(|| ("the pid".to_owned(), s.pid.to_string()));
+    Preview { facts, warnings, typed_confirmation, ..Preview::new(operation, target, effect) }
 }
 
 impl Operator {

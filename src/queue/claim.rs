@@ -43,7 +43,7 @@ pub struct Job {
     /// Whether an earlier lease on the job had expired.
     pub was_expired: bool,
     /// Whether the job was scheduled or is a retry, so that no wake-up announced it.
-    pub timed: bool,
+    pub was_scheduled: bool,
     /// Why the scan that found this job began. `None` if the job was claimed directly through `Queue`.
     pub reason: Option<ScanReason>,
 }
@@ -166,7 +166,7 @@ impl Default for Mark {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Earliest {
+pub enum NextDue {
     /// A job is due. It became due after the claim, or another session has locked it.
     DueNow,
     In(Duration),
@@ -180,7 +180,7 @@ const STANDSTILL: Duration = Duration::from_secs(30);
 impl Queue {
     /// Claims up to `request.limit` due jobs, or none if the server refuses. If the session is lost, the server may
     /// have claimed jobs or may still do so: see [`Queue::undo_claim`].
-    pub async fn claim_request(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
+    pub async fn claim_with(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
         let skipped = self.inner.refused.ids();
         let skipped: Vec<&str> = skipped.iter().map(String::as_str).collect();
         let (types, is_typed) = request.which.types();
@@ -254,7 +254,7 @@ impl Queue {
                     .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64)),
                 lease: Duration::ZERO,
                 was_expired: line.is_true(8),
-                timed: line.is_true(9),
+                was_scheduled: line.is_true(9),
                 reason: None,
             };
             let due: f64 = line.number(10).unwrap_or(f64::NEG_INFINITY);
@@ -285,13 +285,13 @@ impl Queue {
     }
 
     /// Finds out when a claim with these options could next take a job. Locks no rows.
-    pub async fn earliest_of(
+    pub async fn next_due(
         &self,
         session: &Session,
         from: Mark,
         which: &JobFilter,
         only_waiting: bool,
-    ) -> Result<Earliest, Error> {
+    ) -> Result<NextDue, Error> {
         let skipped = self.inner.refused.ids();
         let skipped: Vec<&str> = skipped.iter().map(String::as_str).collect();
         let (types, is_typed) = which.types();
@@ -306,9 +306,9 @@ impl Queue {
         let args = [Arg::Float(from.0), Arg::Texts(&skipped), Arg::Texts(&types), small];
         let lines = session.query_prepared(sql, &args).await?;
         Ok(match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {
-            None => Earliest::Nothing,
-            Some(seconds) if seconds <= 0.0 => Earliest::DueNow,
-            Some(seconds) => Earliest::In(Duration::from_secs_f64(seconds.min(86_400.0))),
+            None => NextDue::Nothing,
+            Some(seconds) if seconds <= 0.0 => NextDue::DueNow,
+            Some(seconds) => NextDue::In(Duration::from_secs_f64(seconds.min(86_400.0))),
         })
     }
 }

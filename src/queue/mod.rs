@@ -33,7 +33,7 @@ use std::sync::Arc;
 
 pub use check_plans::CheckedStatement;
 pub use claim::compare_ids;
-pub use claim::{Claim, ClaimRequest, Earliest, Job, JobFilter, Mark};
+pub use claim::{Claim, ClaimRequest, Job, JobFilter, Mark, NextDue};
 pub use detect::open_all;
 pub use enqueue::NewJob;
 pub use faults::*;

@@ -48,7 +48,7 @@ const LOCK_CHECK_ROWS: i64 = 20;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
-const PIN_LASTS: f64 = 2.0;
+const MIN_BLOCKER_AGE_S: f64 = 2.0;
 
 pub(super) type Histories = HashMap<String, History>;
 
@@ -77,7 +77,7 @@ struct ServerAnswers {
     /// One entry for each queue.
     row_security: Reading<Vec<bool>>,
     /// Queried only if a queue is slow to read, and not in every pass.
-    pins: Option<Reading<Vec<VacuumBlocker>>>,
+    blockers: Option<Reading<Vec<VacuumBlocker>>>,
     /// Server time of the second round trip, which reads the lock details.
     locks_ms: f64,
 }
@@ -117,20 +117,20 @@ async fn ask_queue(
 async fn ask_server(
     session: &Session,
     queues: &[Queue],
-    long: Duration,
-    probe: Duration,
-    needs_pins: bool,
+    long_transaction: Duration,
+    probe_timeout: Duration,
+    needs_blockers: bool,
     lockers: &[i32],
 ) -> Result<ServerAnswers, Error> {
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
-    let (clock, usage, connections, summary, sessions, backends, pins) = join!(
+    let (clock, usage, connections, summary, sessions, backends, blockers) = join!(
         server_figures::clock(session),
         server_figures::queue_usage(session),
         server_figures::connections(session),
         locks::summarize_locks(session, &relations),
-        locks::list_sessions(session, long, lockers, false),
+        locks::list_sessions(session, long_transaction, lockers, false),
         server_figures::backends(session),
-        async { if needs_pins { Some(find_vacuum_blockers(session).await) } else { None } },
+        async { if needs_blockers { Some(find_vacuum_blockers(session).await) } else { None } },
     );
     let clock = clock?;
     let now = clock.now;
@@ -144,13 +144,13 @@ async fn ask_server(
         backends: reading(backends, now),
         tables: summary.map(|_| vec![Vec::new(); relations.len()]),
         row_security: summary.map(|summary| summary.row_security.clone()),
-        pins: pins.map(|pins| reading(pins, now)),
+        blockers: blockers.map(|blockers| reading(blockers, now)),
         locks_ms: 0.0,
     };
     // The second round trip is only needed if a session holds or waits for a relevant lock.
     if let Some(summary) = summary.value().filter(|s| s.notify || s.waits || s.tables) {
-        let ask = ask_locks(session, &relations, long, lockers, summary, &mut answers);
-        answers.locks_ms = server_figures::measure(session, probe, ask).await.1;
+        let ask = ask_locks(session, &relations, long_transaction, lockers, summary, &mut answers);
+        answers.locks_ms = server_figures::measure(session, probe_timeout, ask).await.1;
     }
     Ok(answers)
 }
@@ -158,7 +158,7 @@ async fn ask_server(
 async fn ask_locks(
     session: &Session,
     relations: &[String],
-    long: Duration,
+    long_transaction: Duration,
     lockers: &[i32],
     summary: &LockSummary,
     ServerAnswers { clock, lock, sessions, tables, .. }: &mut ServerAnswers,
@@ -171,7 +171,10 @@ async fn ask_locks(
         },
         async {
             if summary.waits || summary.notify {
-                *sessions = reading(locks::list_sessions(session, long, lockers, true).await, clock.now);
+                *sessions = reading(
+                    locks::list_sessions(session, long_transaction, lockers, true).await,
+                    clock.now,
+                );
             }
         },
         async {
@@ -191,10 +194,11 @@ pub(super) async fn run_pass(
     thresholds: &Thresholds,
     number: u64,
 ) -> Result<(Vec<Sample>, bool), Error> {
-    let (long, probe) = (Duration::from_secs_f64(thresholds.long_transaction_s), sampling.probe_timeout);
+    let (long_transaction, probe_timeout) =
+        (Duration::from_secs_f64(thresholds.long_transaction_s), sampling.probe_timeout);
     let start = |queue: &Queue| histories.get(queue.name()).map(|h| h.low_mark.start()).unwrap_or_default();
     let queues: Vec<Queue> = queues.iter().map(|queue| queue.reading_from(start(queue))).collect();
-    let needs_pins = histories.values().any(|history| history.low_mark.needs_pins());
+    let needs_blockers = histories.values().any(|history| history.low_mark.needs_blockers());
     // Sessions that had locked due jobs in the last pass
     let last = histories.values().filter_map(|history| history.last.as_ref());
     let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
@@ -210,10 +214,11 @@ pub(super) async fn run_pass(
         async move { ask_queue(session, &queue, &sampling, check_locks, is_paused).await }
     };
     let run = async {
-        let server = ask_server(session, &queues, long, probe, needs_pins, &lockers);
+        let server =
+            ask_server(session, &queues, long_transaction, probe_timeout, needs_blockers, &lockers);
         join!(server, join_all(queues.iter().map(ask)))
     };
-    let ((server, answers), worked_ms) = server_figures::measure(session, probe, run).await;
+    let ((server, answers), worked_ms) = server_figures::measure(session, probe_timeout, run).await;
     let server = server?;
     let clock = server.clock;
     if let Some(loss) = session.ended().borrow().clone() {
@@ -230,7 +235,7 @@ pub(super) async fn run_pass(
         .enumerate()
         .map(|(i, (queue, answers))| {
             let history = histories.entry(queue.name().to_owned()).or_default();
-            move_mark(queue, history, &answers, clock.now, probe);
+            move_mark(queue, history, &answers, clock.now, probe_timeout);
             let mut sample = build_sample(queue, history, answers, (&server, i), clock);
             sample.pass = number;
             sample.cost = cost;
@@ -299,13 +304,13 @@ fn measure_idle_waits(history: &mut History, sample: &Sample) -> Reading<f64> {
 fn collect_evidence(
     history: &mut History,
     locked: Option<Result<LockedRows, Error>>,
-    (server, at): (&ServerAnswers, usize),
+    (server, queue_index): (&ServerAnswers, usize),
     clock: Clock,
 ) -> Evidence {
     let now = clock.now;
     Evidence {
-        table_locks: server.tables.map(|all| all[at].clone()),
-        row_security: server.row_security.map(|all| all[at]),
+        table_locks: server.tables.map(|all| all[queue_index].clone()),
+        row_security: server.row_security.map(|all| all[queue_index]),
         locked_rows: match locked {
             Some(answer) => reading(answer, now),
             None => Reading::unknown(Trouble::NotApplicable(LockedRows::NOT_ASKED.to_owned())),
@@ -319,10 +324,10 @@ fn collect_evidence(
         // these depend on the rest of the sample
         read_only: Reading::default(),
         idle_waits: Reading::default(),
-        old_snapshot: match &server.pins {
+        old_snapshot: match &server.blockers {
             None => Reading::exact(history.low_mark.old_snapshot(), now),
-            Some(pins) => pins.map(|pins| {
-                history.low_mark.set_pin(oldest_pin(pins));
+            Some(blockers) => blockers.map(|blockers| {
+                history.low_mark.set_blocker(oldest_blocker(blockers));
                 history.low_mark.old_snapshot()
             }),
         },
@@ -337,13 +342,14 @@ fn collect_evidence(
 }
 
 /// The blocker that holds VACUUM back the furthest. Ignores short transactions and slots that only affect catalogs.
-fn oldest_pin(pins: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
-    let is_short = |pin: &VacuumBlocker| {
-        pin.kind == VacuumBlockerKind::Session && pin.seconds.is_some_and(|s| s < PIN_LASTS)
+fn oldest_blocker(blockers: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
+    let is_short = |blocker: &VacuumBlocker| {
+        blocker.kind == VacuumBlockerKind::Session && blocker.seconds.is_some_and(|s| s < MIN_BLOCKER_AGE_S)
     };
-    let keeps_rows =
-        |pin: &&VacuumBlocker| pin.xids.is_some() && !pin.about.ends_with(CATALOGS_ONLY) && !is_short(pin);
-    pins.iter().filter(keeps_rows).max_by_key(|pin| pin.xids)
+    let keeps_rows = |blocker: &&VacuumBlocker| {
+        blocker.xids.is_some() && !blocker.about.ends_with(CATALOGS_ONLY) && !is_short(blocker)
+    };
+    blockers.iter().filter(keeps_rows).max_by_key(|blocker| blocker.xids)
 }
 
 fn move_mark(
@@ -416,12 +422,12 @@ fn build_sample(
     queue: &Queue,
     history: &mut History,
     answers: QueueAnswers,
-    (server, at): (&ServerAnswers, usize),
+    (server, queue_index): (&ServerAnswers, usize),
     clock: Clock,
 ) -> Sample {
     let now = clock.now;
     let last = history.last.take().unwrap_or_else(|| Sample::empty(queue.name(), now));
-    let evidence = collect_evidence(history, answers.locked, (server, at), clock);
+    let evidence = collect_evidence(history, answers.locked, (server, queue_index), clock);
     let mut counts = read_counts(queue, &answers.counts, &evidence.row_security, &last.counts, now);
     // the workers' sessions are on the primary
     let backends = server.backends.value().map(Vec::as_slice).filter(|_| !clock.in_recovery);
@@ -524,7 +530,7 @@ mod tests {
 
     #[test]
     fn whoever_keeps_most_dead_rows_is_named_whatever_it_is() {
-        let pin = |kind, name: &str, xids, seconds| VacuumBlocker {
+        let blocker = |kind, name: &str, xids, seconds| VacuumBlocker {
             kind,
             name: name.to_owned(),
             xids,
@@ -532,16 +538,16 @@ mod tests {
             ..VacuumBlocker::default()
         };
         let all = [
-            pin(VacuumBlockerKind::Session, "short", Some(900), Some(0.1)),
-            pin(VacuumBlockerKind::Standby, "standby", Some(800), Some(0.0)),
-            pin(VacuumBlockerKind::Slot, "slot", Some(700), None),
-            pin(VacuumBlockerKind::Prepared, "prepared", Some(600), Some(60.0)),
-            pin(VacuumBlockerKind::Session, "report", Some(500), Some(60.0)),
-            pin(VacuumBlockerKind::Slot, "only keeps WAL", None, None),
+            blocker(VacuumBlockerKind::Session, "short", Some(900), Some(0.1)),
+            blocker(VacuumBlockerKind::Standby, "standby", Some(800), Some(0.0)),
+            blocker(VacuumBlockerKind::Slot, "slot", Some(700), None),
+            blocker(VacuumBlockerKind::Prepared, "prepared", Some(600), Some(60.0)),
+            blocker(VacuumBlockerKind::Session, "report", Some(500), Some(60.0)),
+            blocker(VacuumBlockerKind::Slot, "only keeps WAL", None, None),
         ];
         for (at, name) in ["standby", "standby", "slot", "prepared", "report"].into_iter().enumerate() {
-            assert_eq!(oldest_pin(&all[at..]).map(|pin| pin.name.as_str()), Some(name));
+            assert_eq!(oldest_blocker(&all[at..]).map(|blocker| blocker.name.as_str()), Some(name));
         }
-        assert_eq!(oldest_pin(&all[5..]), None);
+        assert_eq!(oldest_blocker(&all[5..]), None);
     }
 }

@@ -15,7 +15,7 @@ use crate::queue::{Mark, ReadFrom};
 const SLOW: Duration = Duration::from_millis(20);
 /// Full reads may use at most 1/`SHARE` of the time.
 const SHARE: u32 = 200;
-const PINS_EVERY: Duration = Duration::from_secs(5);
+const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
 
@@ -30,10 +30,10 @@ pub(super) struct LowMark {
     full_at: Option<Instant>,
     /// How far back from now the marks reach after a full read has timed out. Doubles as long as reads stay cheap.
     back: Option<Duration>,
-    pin: Option<VacuumBlocker>,
-    pinned_at: Option<Instant>,
+    blocker: Option<VacuumBlocker>,
+    blockers_read_at: Option<Instant>,
     /// No VACUUM blocker was found, so the server is slow for another reason.
-    has_no_pin: bool,
+    has_no_blocker: bool,
 }
 
 pub(super) struct Found {
@@ -51,7 +51,7 @@ impl LowMark {
     /// Where the next pass begins.
     pub(super) fn start(&self) -> ReadFrom {
         let waits = self.full_at.is_some_and(|at| Instant::now() < at);
-        if waits && !self.has_no_pin { self.from } else { ReadFrom::default() }
+        if waits && !self.has_no_blocker { self.from } else { ReadFrom::default() }
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -64,7 +64,7 @@ impl LowMark {
         if is_full {
             self.is_confirmed = took > SLOW && (self.is_slow() || found.first_job_took > SLOW / 2);
             self.full_took = took;
-            self.pin = self.pin.take().filter(|_| self.is_slow());
+            self.blocker = self.blocker.take().filter(|_| self.is_slow());
             self.full_at = self.is_slow().then(|| Instant::now() + took * SHARE);
             self.back = found.took.is_none().then_some(SLACK);
         } else if let Some(back) = self.back {
@@ -80,24 +80,25 @@ impl LowMark {
     }
 
     /// Whether to query the VACUUM blockers again. That query costs as much as all other figures together.
-    pub(super) fn needs_pins(&self) -> bool {
-        self.is_slow() && self.pinned_at.is_none_or(|at| at.elapsed() >= PINS_EVERY)
+    pub(super) fn needs_blockers(&self) -> bool {
+        self.is_slow() && self.blockers_read_at.is_none_or(|at| at.elapsed() >= BLOCKERS_EVERY)
     }
 
     /// Stores the oldest VACUUM blocker. If it's no longer the previous blocker, the next pass is a full read.
-    pub(super) fn set_pin(&mut self, oldest: Option<&VacuumBlocker>) {
-        let is_same =
-            |pin: &VacuumBlocker| oldest.is_some_and(|o| (o.pid, &o.name) == (pin.pid, &pin.name));
-        if self.pin.as_ref().is_some_and(|pin| !is_same(pin)) {
+    pub(super) fn set_blocker(&mut self, oldest: Option<&VacuumBlocker>) {
+        let is_same = |blocker: &VacuumBlocker| {
+            oldest.is_some_and(|o| (o.pid, &o.name) == (blocker.pid, &blocker.name))
+        };
+        if self.blocker.as_ref().is_some_and(|blocker| !is_same(blocker)) {
             self.full_at = None;
         }
-        self.has_no_pin = oldest.is_none();
-        self.pin = oldest.cloned();
-        self.pinned_at = Some(Instant::now());
+        self.has_no_blocker = oldest.is_none();
+        self.blocker = oldest.cloned();
+        self.blockers_read_at = Some(Instant::now());
     }
 
     pub(super) fn old_snapshot(&self) -> Option<OldSnapshot> {
         let read_ms = self.full_took.as_secs_f64() * 1e3;
-        self.pin.clone().filter(|_| self.is_confirmed).map(|pin| OldSnapshot { pin, read_ms })
+        self.blocker.clone().filter(|_| self.is_confirmed).map(|blocker| OldSnapshot { blocker, read_ms })
     }
 }

@@ -151,17 +151,17 @@ impl SlowSampler {
                         join_all(queues.iter().map(read))
                     )
                 };
-                let ((pins, backlogs), pass_ms) =
+                let ((blockers, backlogs), pass_ms) =
                     server_figures::measure(session, sampling.probe_timeout, ask).await;
                 if is_full {
                     opened.ensure_same_write_access().await?;
                     opened.ensure_same_queues(known, &profiles, false).await?;
                 }
-                Ok((pins.map(|pins| reading(pins, clock.now)), backlogs, pass_ms))
+                Ok((blockers.map(|blockers| reading(blockers, clock.now)), backlogs, pass_ms))
             };
             with_deadline(run).await
         };
-        let (pins, mut backlogs, pass_ms) = match asked {
+        let (blockers, mut backlogs, pass_ms) = match asked {
             Ok(done) => done,
             Err(e) => {
                 self.open = None;
@@ -176,8 +176,8 @@ impl SlowSampler {
             self.counting_took = Duration::from_secs_f64(pass_ms / 1e3);
         }
         for backlog in &mut backlogs {
-            if let Some(pins) = &pins {
-                backlog.pins = pins.clone().or_last(&backlog.pins);
+            if let Some(blockers) = &blockers {
+                backlog.vacuum_blockers = blockers.clone().or_last(&backlog.vacuum_blockers);
                 backlog.pass_ms = pass_ms;
                 backlog.interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
             }

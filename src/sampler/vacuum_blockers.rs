@@ -10,7 +10,7 @@ use crate::postgres::{Error, Fields, Session, raw_text};
 pub(super) const CATALOGS_ONLY: &str = "catalogs only";
 
 /// Maximum number of blockers. The limit is per kind, so that many short-lived snapshots can't hide an abandoned slot.
-const MAX_PER_KIND: i64 = bounds::PINS as i64;
+const MAX_PER_KIND: i64 = bounds::VACUUM_BLOCKERS as i64;
 
 /// Skips sessions in other databases, which don't hold back VACUUM in this one, and active slots with neither `xmin`
 /// nor `catalog_xmin`. Prepared transactions in other databases don't hold it back either, so their `xids` is null.
@@ -18,7 +18,7 @@ const MAX_PER_KIND: i64 = bounds::PINS as i64;
 const SQL: &str = "\
 with wal as (
   select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end as lsn
-), pins as (
+), blockers as (
   select 'session' as kind, a.pid, coalesce(nullif(a.application_name, ''), a.backend_type, '') as name,
          concat_ws(', ', a.usename::text, a.state) as about,
          greatest(age(a.backend_xmin), age(a.backend_xid))::int8 as xids,
@@ -46,7 +46,7 @@ with wal as (
 )
 select kind, pid, {name}, {about}, xids, seconds, retained
 from (select *, row_number() over (partition by kind order by {order}) as nth
-      from pins) ranked
+      from blockers) ranked
 where nth <= $1 order by {order}";
 
 /// Sorts by transaction ID age, oldest first. An age of 0, typical of a short statement's snapshot, is treated as null,

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use super::inflight::Stage;
 use super::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use super::served_queue::ServedQueue;
-use super::sessions::{HeadCheck, Outcome, SentClaim, SessionId, SessionSlot};
+use super::sessions::{NextDueCheck, Outcome, SentClaim, SessionId, SessionSlot};
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
 use crate::postgres::{Backoff, Error};
-use crate::queue::{self, Claim, ClaimRequest, Earliest, JobFilter, Mark};
+use crate::queue::{self, Claim, ClaimRequest, JobFilter, Mark, NextDue};
 
 /// A job is claimed ahead only if a handler will probably start it within `AHEAD` and within 1/`AHEAD_OF_LEASE` of its
 /// lease. Otherwise another worker could start it sooner.
@@ -52,7 +52,7 @@ impl Run {
             let sent = self.new_claim(at, limit, (!session.is_behind_pooler()).then(|| session.pid()));
             let queue = self.served[at].queue.clone();
             self.answers.add(id, async move {
-                let outcome = queue.claim_request(&session, &sent.request).await;
+                let outcome = queue.claim_with(&session, &sent.request).await;
                 let took = sent.sent_at.elapsed();
                 Outcome::Claimed(sent, took, outcome)
             });
@@ -181,19 +181,19 @@ impl Run {
                 served.stats.wake.record(sent.sent_at.saturating_duration_since(woken));
             }
             scan.jobs += n as u64;
-            scan.doubted = false;
+            scan.retried_empty_claim = false;
             scan.last_claim_was_full = claim.jobs.len() >= sent.request.limit;
             reason = scan.reason;
         }
         *served.stats.counters.found_mut(reason) += n;
         if reason == ScanReason::Fallback {
-            let timed = claim.jobs.iter().filter(|j| j.timed || j.was_expired).count();
+            let timed = claim.jobs.iter().filter(|j| j.was_scheduled || j.was_expired).count();
             served.stats.counters.found_timed += timed as i64;
         }
         if let Some(first) = claim.jobs.first() {
             // The expiry minus the lease length is the time of the claim, by the server's clock.
             let claimed_at =
-                first.expires.filter(|_| !first.timed && !first.was_expired).map(|end| end - lease);
+                first.expires.filter(|_| !first.was_scheduled && !first.was_expired).map(|end| end - lease);
             served.moments.add(
                 Instant::now(),
                 Step::Claimed {
@@ -257,7 +257,7 @@ impl Run {
         }
     }
 
-    /// Sends the head check after a claim returned few jobs or none: is nothing due, or are the due jobs locked?
+    /// Sends the next-due check after a claim returned few jobs or none: is nothing due, or are the due jobs locked?
     fn check_next_due(&mut self, id: SessionId, sent: &SentClaim, got_jobs: bool, claim_took: Duration) {
         let at = sent.queue;
         let served = &mut self.served[at];
@@ -267,7 +267,7 @@ impl Run {
         if sent.request.from != Mark::HEAD && scan.thorough {
             served.lookbacks.request_head(Instant::now());
         }
-        // If another claim is in flight or about to be sent, leave the head check to that claim.
+        // If another claim is in flight or about to be sent, leave the next-due check to that claim.
         let is_last = served.claims.is_empty() && !served.must_claim_again(Instant::now());
         let Some((id, session)) = self.slots[id.slot].live().filter(|_| is_last) else {
             if !got_jobs {
@@ -275,39 +275,39 @@ impl Run {
             }
             return;
         };
-        served.checking_head = true;
+        served.checking_next_due = true;
         self.slots[id.slot].claiming = true;
-        let (from, only_waiting) = served.plan_head_check(sent, Instant::now());
+        let (from, only_waiting) = served.plan_next_due_check(sent, Instant::now());
         let (queue, which) = (served.queue.clone(), sent.request.which.clone());
-        let check = HeadCheck { queue: at, got_jobs, only_waiting, claim_took };
+        let check = NextDueCheck { queue: at, got_jobs, only_waiting, claim_took };
         self.answers.add(id, async move {
-            let earliest = queue.earliest_of(&session, from, &which, only_waiting).await;
-            Outcome::HeadChecked(check, earliest)
+            let earliest = queue.next_due(&session, from, &which, only_waiting).await;
+            Outcome::NextDueChecked(check, earliest)
         });
     }
 
     /// Ends the scan if no job is due. Postpones the scan if other sessions have locked the due jobs.
-    pub(super) fn head_checked(
+    pub(super) fn next_due_checked(
         &mut self,
         id: SessionId,
-        check: &HeadCheck,
-        earliest: Result<Earliest, Error>,
+        check: &NextDueCheck,
+        earliest: Result<NextDue, Error>,
     ) {
         self.finish_claiming(id);
         let now = Instant::now();
         let served = &mut self.served[check.queue];
-        served.checking_head = false;
+        served.checking_next_due = false;
         let (outcome, ended) = match earliest {
             Ok(_) if served.must_claim_again(now) => (ClaimOutcome::Empty, None),
             // More jobs have become due since the claim. The next scan takes them together.
-            Ok(Earliest::DueNow) if check.got_jobs => {
+            Ok(NextDue::DueNow) if check.got_jobs => {
                 (ClaimOutcome::Got, served.end_scan(Some(Duration::ZERO)))
             }
             // The job may have become due since the claim. Assume it's locked only if a second claim misses it, too.
-            Ok(Earliest::DueNow) if served.take_empty_claim_retry() => (ClaimOutcome::Empty, None),
-            Ok(Earliest::DueNow) => (ClaimOutcome::Contended, served.postpone_scan(now + CONTENDED_PAUSE)),
-            Ok(Earliest::In(pause)) => (ClaimOutcome::Empty, served.end_scan(Some(pause))),
-            Ok(Earliest::Nothing) => (ClaimOutcome::Empty, served.end_scan(None)),
+            Ok(NextDue::DueNow) if served.take_empty_claim_retry() => (ClaimOutcome::Empty, None),
+            Ok(NextDue::DueNow) => (ClaimOutcome::Contended, served.postpone_scan(now + CONTENDED_PAUSE)),
+            Ok(NextDue::In(pause)) => (ClaimOutcome::Empty, served.end_scan(Some(pause))),
+            Ok(NextDue::Nothing) => (ClaimOutcome::Empty, served.end_scan(None)),
             Err(error) => return self.claim_failed(id, check.queue, &error, check.claim_took),
         };
         if !check.got_jobs {

@@ -331,7 +331,7 @@ impl Run {
                 self.reported(id, report);
             }
             Outcome::Claimed(sent, took, outcome) => self.claim_answered(id, sent, took, outcome),
-            Outcome::HeadChecked(check, earliest) => self.head_checked(id, &check, earliest),
+            Outcome::NextDueChecked(check, earliest) => self.next_due_checked(id, &check, earliest),
             Outcome::ClaimUndone(queue, jobs) => self.claim_undone(queue, jobs),
             Outcome::PayloadFetched(key, token, payload, session) => {
                 self.payload_session = session;

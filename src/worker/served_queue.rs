@@ -5,7 +5,7 @@
 //!   because it skips the dead index entries of finished jobs.
 //! * Late commit: a transaction that commits long after its jobs were due, so the jobs appear below the mark.
 //! * Lookback: a claim that also catches expired leases and late commits. See `lookbacks.rs`.
-//! * Head check: a query for when the next job is due. It follows a claim that returned few jobs or none.
+//! * Next-due check: a query for when the next job is due. It follows a claim that returned few jobs or none.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ use crate::queue::{Claim, Mark, Queue};
 
 /// The mark trails the last claimed due time by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
-/// An old snapshot makes it slow to find the next lease expiry. Head checks then look for it at most this often.
+/// An old snapshot makes it slow to find the next lease expiry. Next-due checks then look for it at most this often.
 const LEASES_EVERY: Duration = Duration::from_secs(2);
 /// Maximum number of announced due times to keep between two claims. A transaction usually announces one.
 const MOST_DUE_TIMES: usize = 10_000;
@@ -31,7 +31,7 @@ pub(super) struct Scan {
     /// When this scan's first wake-up arrived. The first claim that gets jobs consumes it to measure wake-up latency.
     pub woken: Option<Instant>,
     /// A claim came back empty although a job was due. The job arrived just after the claim, or is locked.
-    pub doubted: bool,
+    pub retried_empty_claim: bool,
     /// The scan must end with a claim from the head, to find jobs that no wake-up announced.
     pub thorough: bool,
     /// The last claim reached its limit, so concurrent claims are worthwhile.
@@ -63,8 +63,8 @@ pub(super) struct ServedQueue {
     pub unknown_types: Vec<(String, Instant)>,
     /// Job types that a user has paused. An empty string means the whole queue.
     pub paused: Vec<String>,
-    /// A head check is in flight.
-    pub checking_head: bool,
+    /// A next-due check is in flight.
+    pub checking_next_due: bool,
     /// The last claim failed.
     pub is_failing: bool,
     /// Set when a claim finds the table locked. No scan starts before this time, since it would stall other queues.
@@ -75,7 +75,7 @@ pub(super) struct ServedQueue {
     pub deletes_done: bool,
     mark: Mark,
     pub lookbacks: Lookbacks,
-    /// Slow head checks skip lease expiries until this time.
+    /// Slow next-due checks skip lease expiries until this time.
     pub(super) check_leases_at: Instant,
     /// Due times that wake-ups have announced since the last claim.
     announced: Vec<f64>,
@@ -98,7 +98,7 @@ impl ServedQueue {
             claim_limit: usize::MAX,
             unknown_types: Vec::new(),
             paused: Vec::new(),
-            checking_head: false,
+            checking_next_due: false,
             is_failing: false,
             locked_until: None,
             claims_refused: false,
@@ -175,7 +175,7 @@ impl ServedQueue {
     /// Whether another claim may be sent now. Concurrent claims only pay off if the last claim was full. They also need
     /// a token column: without it, the jobs of a lost claim can't be told apart from the jobs of another claim.
     pub(super) fn can_send_claim(&self) -> bool {
-        let Some(scan) = self.scan.filter(|_| !self.checking_head) else { return false };
+        let Some(scan) = self.scan.filter(|_| !self.checking_next_due) else { return false };
         let has_tokens = self.queue.profile().columns.lease_token.is_some();
         (self.claims.is_empty() || scan.last_claim_was_full && has_tokens)
             && (self.undoing == 0 || has_tokens)
@@ -219,10 +219,10 @@ impl ServedQueue {
         }
     }
 
-    /// Returns where the head check starts, and whether it ignores lease expiries. An old snapshot makes it slow to
+    /// Returns where the next-due check starts, and whether it ignores lease expiries. An old snapshot makes it slow to
     /// search from the head or for expiring leases. In that case the check starts at the mark and includes leases only
     /// once per `LEASES_EVERY`, unless the scan is thorough.
-    pub(super) fn plan_head_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
+    pub(super) fn plan_next_due_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
         let is_fast = !self.lookbacks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
         if !only_waiting {
@@ -273,17 +273,17 @@ impl ServedQueue {
     pub(super) fn end_scan(&mut self, pause: Option<Duration>) -> Option<Scan> {
         let timed = pause.map(|pause| (Instant::now() + pause, ScanReason::Fallback));
         let ended = self.scan.take();
-        let late = self.lookbacks.next_at().zip(ended.map(|scan| scan.reason));
+        let lookback = self.lookbacks.next_at().zip(ended.map(|scan| scan.reason));
         // Another scan may have been requested since this one began.
         let requested = self.timed_scan.take();
-        self.timed_scan = timed.into_iter().chain(late).chain(requested).min_by_key(|(at, _)| *at);
+        self.timed_scan = timed.into_iter().chain(lookback).chain(requested).min_by_key(|(at, _)| *at);
         ended
     }
 
     /// Whether to claim once more before assuming that other workers hold the due jobs.
     pub(super) fn take_empty_claim_retry(&mut self) -> bool {
         self.lookbacks.request(Instant::now(), !self.lookbacks.is_head_slow());
-        self.scan.as_mut().is_some_and(|scan| !std::mem::replace(&mut scan.doubted, true))
+        self.scan.as_mut().is_some_and(|scan| !std::mem::replace(&mut scan.retried_empty_claim, true))
     }
 
     /// Makes the next scan begin at `at` or earlier.

@@ -14,14 +14,14 @@ use super::inflight::Key;
 use super::results::JobResults;
 use crate::model::ScanReason;
 use crate::postgres::{Error, Session};
-use crate::queue::{Claim, ClaimRequest, Earliest, Finished, ServerClock};
+use crate::queue::{Claim, ClaimRequest, Finished, NextDue, ServerClock};
 
 /// Holds one session. The slot outlives a lost session and receives the replacement.
 #[derive(Default)]
 pub(super) struct SessionSlot {
     pub session: Option<Arc<Session>>,
     pub id: SessionId,
-    /// A claim, or the `HeadCheck` that follows it, is in flight.
+    /// A claim, or the `NextDueCheck` that follows it, is in flight.
     pub claiming: bool,
     /// Number of result batches and heartbeats in flight.
     pub recording: usize,
@@ -82,7 +82,7 @@ pub(super) enum Outcome {
     /// they could be read.
     Reported(Result<Option<ServerClock>, Error>, Vec<Option<Vec<String>>>),
     Claimed(SentClaim, Duration, Result<Claim, Error>),
-    HeadChecked(HeadCheck, Result<Earliest, Error>),
+    NextDueChecked(NextDueCheck, Result<NextDue, Error>),
     /// A lost claim was undone. Holds the queue's index and the number of jobs given back.
     ClaimUndone(usize, u64),
     /// Holds the job, its token, its payload (`None` if the lease is lost), and the session to reuse.
@@ -91,7 +91,7 @@ pub(super) enum Outcome {
 }
 
 /// A query for when the next job is due, sent after a claim that returned few jobs or none.
-pub(super) struct HeadCheck {
+pub(super) struct NextDueCheck {
     pub queue: usize,
     /// Whether the preceding claim returned any jobs.
     pub got_jobs: bool,

@@ -20,9 +20,9 @@ async fn queues(settings: &[(&str, &str)]) -> (Pair, String) {
     (pair, db.name)
 }
 
-async fn pins(text: &str) -> Vec<VacuumBlocker> {
+async fn vacuum_blockers(text: &str) -> Vec<VacuumBlocker> {
     let setup = Setup::new(conninfo(text));
-    SlowSampler::new(setup).pass().await.unwrap()[0].pins.current().unwrap().clone()
+    SlowSampler::new(setup).pass().await.unwrap()[0].vacuum_blockers.current().unwrap().clone()
 }
 
 fn status(text: &str) -> Value {
@@ -33,7 +33,7 @@ fn status(text: &str) -> Value {
 #[tokio::test]
 async fn a_slot_that_nobody_reads_is_named_with_the_log_that_it_keeps() {
     let (mut pair, db) = queues(&[]).await;
-    let read = pins(&pair.primary.conninfo(&db)).await;
+    let read = vacuum_blockers(&pair.primary.conninfo(&db)).await;
     assert!(
         !read.iter().any(|p| p.kind == VacuumBlockerKind::Slot),
         "a slot that is read is no trouble: {read:?}"
@@ -43,7 +43,10 @@ async fn a_slot_that_nobody_reads_is_named_with_the_log_that_it_keeps() {
     run(&client, "create table filler as select repeat('x', 1000) as x from generate_series(1, 5000)")
         .await;
     let slot = wait_until("the slot is without a reader", DEADLINE, async || {
-        pins(&pair.primary.conninfo(&db)).await.into_iter().find(|p| p.kind == VacuumBlockerKind::Slot)
+        vacuum_blockers(&pair.primary.conninfo(&db))
+            .await
+            .into_iter()
+            .find(|p| p.kind == VacuumBlockerKind::Slot)
     })
     .await;
     assert_eq!(slot.name, NAME);
@@ -66,7 +69,7 @@ async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its
     let writer = connect(&pair.primary.conninfo(&db)).await;
     let held = wait_until("the slot holds transactions back", DEADLINE, async || {
         run(&writer, "select pg_current_xact_id()").await;
-        let all = pins(&pair.primary.conninfo(&db)).await;
+        let all = vacuum_blockers(&pair.primary.conninfo(&db)).await;
         all.into_iter().find(|p| p.kind == VacuumBlockerKind::Slot && p.xids.is_some_and(|n| n > 20))
     })
     .await;
@@ -75,7 +78,7 @@ async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its
     run(&reader, "commit").await;
     wait_until("it lets go", DEADLINE, async || {
         run(&writer, "select pg_current_xact_id()").await;
-        let all = pins(&pair.primary.conninfo(&db)).await;
+        let all = vacuum_blockers(&pair.primary.conninfo(&db)).await;
         all.iter().all(|p| p.kind != VacuumBlockerKind::Slot || p.xids.is_none_or(|n| n < 20)).then_some(())
     })
     .await;

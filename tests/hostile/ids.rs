@@ -324,6 +324,6 @@ async fn claims_go_on_after_an_id_gets_another_type() {
     assert_eq!(claim(&shop.session, &shop.queue, "w", 1, LONG).await.len(), 1);
     shop.sql("alter table shop.work alter id type bigint").await;
     // the prepared statement can't return another type, so it's planned again for the next claim
-    let _ = shop.queue.claim_request(&shop.session, &ClaimRequest::new("w", 1, LONG)).await;
+    let _ = shop.queue.claim_with(&shop.session, &ClaimRequest::new("w", 1, LONG)).await;
     assert_eq!(claim(&shop.session, &shop.queue, "w", 1, LONG).await.len(), 1);
 }

@@ -148,7 +148,7 @@ async fn lives_with(
     loop {
         let claim = shop
             .queue
-            .claim_request(&shop.session, &ClaimRequest::new("w", 10, std::time::Duration::ZERO))
+            .claim_with(&shop.session, &ClaimRequest::new("w", 10, std::time::Duration::ZERO))
             .await
             .unwrap();
         claimed += claim.jobs.len();

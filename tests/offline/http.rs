@@ -24,7 +24,7 @@ struct Served {
 }
 
 async fn served(limits: Limits) -> Served {
-    let page = |text: String| Some(Page { status: 200, kind: "text/plain", text });
+    let page = |text: String| Some(Page { status: 200, content_type: "text/plain", text });
     let pages: Pages = Arc::new(move |path: &str, _: Option<&str>| match path {
         "/small" => page("small".to_owned()),
         "/large" => page("x".repeat(LARGE)),
@@ -122,14 +122,14 @@ async fn a_head_that_does_not_end_is_cut_off_even_if_it_trickles() {
     let (said, ()) = tokio::join!(rest(&mut silent), trickle);
     assert!(!said.contains("200 OK"), "{said}");
     // the connection as a whole may last longer than this
-    assert!(began.elapsed() < Limits::default().connection, "{:?}", began.elapsed());
+    assert!(began.elapsed() < Limits::default().connection_timeout, "{:?}", began.elapsed());
     assert!(began.elapsed() >= within);
 }
 
 #[tokio::test]
 async fn who_does_not_read_its_answer_keeps_nobody_waiting_and_is_cut_off() {
     let lasts = Duration::from_millis(600);
-    let served = served(Limits { connection: lasts, ..Limits::default() }).await;
+    let served = served(Limits { connection_timeout: lasts, ..Limits::default() }).await;
     let mut deaf = served.connect().await;
     deaf.write_all(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     let mut first = [0; 12];

@@ -8,7 +8,7 @@ use crate::support::queue::{
 };
 use crate::support::{DEADLINE, wait_until};
 use pgwake::queue::profile::Profile;
-use pgwake::queue::{ClaimRequest, Earliest, JobFilter, Mark, NewJob, Queue};
+use pgwake::queue::{ClaimRequest, JobFilter, Mark, NewJob, NextDue, Queue};
 
 #[tokio::test]
 async fn claimers_at_the_same_moment_never_share_a_job() {
@@ -66,8 +66,8 @@ async fn a_claimer_goes_past_rows_that_another_session_holds_locked() {
         assert_eq!(ids(&got), [&all[1], &all[2]], "{}", queue.name());
         assert_eq!(claim(&main, &queue, "w", 2, LONG).await, []);
         assert_eq!(
-            queue.earliest_of(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
-            Earliest::DueNow,
+            queue.next_due(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
+            NextDue::DueNow,
             "due, but held by others"
         );
 
@@ -150,7 +150,7 @@ async fn a_claim_stamps_a_whole_lease_by_the_servers_clock() {
     assert_eq!((got.id.as_str(), got.job_type.as_str()), (id.as_str(), "mail"));
     assert_eq!(got.payload, r#"{"n": [1, 2], "to": "a@b"}"#, "jsonb text as stored");
     assert_eq!((got.attempt, got.max_attempts), (Some(1), Some(5)));
-    assert!(!got.was_expired && !got.timed);
+    assert!(!got.was_expired && !got.was_scheduled);
     let lease = chrono::Duration::seconds(120);
     assert!(got.expires.unwrap() >= before + lease && got.expires.unwrap() <= after + lease);
     let columns = "select concat_ws('|', status, locked_by, lease_token, attempts, locked_until = '{}') from pgwake.jobs";
@@ -187,7 +187,7 @@ async fn a_job_that_died_with_its_holder_on_its_last_attempt_fails_with_the_reas
         assert_eq!(claim_one(&main, &queue, "w2", OVER).await.attempt, Some(2));
         fill(&main, &queue, 1).await;
 
-        let claim = queue.claim_request(&main, &ClaimRequest::new("w3", 10, LONG)).await.unwrap();
+        let claim = queue.claim_with(&main, &ClaimRequest::new("w3", 10, LONG)).await.unwrap();
         assert_eq!((claim.gave_up, claim.jobs.len()), (1, 1), "{}", queue.name());
         assert_eq!(claim.jobs[0].attempt, Some(1), "the other job is not held up");
         let dead = format!(
@@ -199,7 +199,7 @@ async fn a_job_that_died_with_its_holder_on_its_last_attempt_fails_with_the_reas
             .unwrap();
         assert!(reason.contains("lease expired") && reason.contains("w2"), "{reason}");
         assert_eq!(
-            queue.claim_request(&main, &ClaimRequest::new("w3", 10, LONG)).await.unwrap().gave_up,
+            queue.claim_with(&main, &ClaimRequest::new("w3", 10, LONG)).await.unwrap().gave_up,
             0,
             "it's reported once"
         );
@@ -212,7 +212,7 @@ async fn a_claim_of_nothing_but_dead_jobs_says_so_and_returns_none() {
     fill(&main, &queue, 3).await;
     run(&db.connect().await, "update pgwake.jobs set max_attempts = 1").await;
     claim(&main, &queue, "w", 3, OVER).await;
-    let claim = queue.claim_request(&main, &ClaimRequest::new("w", 10, LONG)).await.unwrap();
+    let claim = queue.claim_with(&main, &ClaimRequest::new("w", 10, LONG)).await.unwrap();
     assert_eq!((claim.gave_up, claim.jobs.len()), (3, 0));
 }
 
@@ -227,7 +227,7 @@ async fn what_became_due_by_time_is_told_from_what_was_enqueued_due() {
     )
     .await;
     let got = claim(&main, &queue, "w", 5, LONG).await;
-    let seen: Vec<(&str, bool)> = got.iter().map(|j| (j.job_type.as_str(), j.timed)).collect();
+    let seen: Vec<(&str, bool)> = got.iter().map(|j| (j.job_type.as_str(), j.was_scheduled)).collect();
     assert_eq!(seen, [("timed", true), ("at once", false)]);
 }
 
@@ -236,31 +236,29 @@ async fn the_head_of_the_order_says_when_to_look_again() {
     let (db, main, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     assert_eq!(
-        queue.earliest_of(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
-        Earliest::Nothing
+        queue.next_due(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
+        NextDue::Nothing
     );
     let add = "insert into pgwake.jobs (job_type, run_at) values ('x', {})";
     run(&client, &add.replace("{}", "'infinity'")).await;
     assert_eq!(
-        queue.earliest_of(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
-        Earliest::Nothing,
+        queue.next_due(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
+        NextDue::Nothing,
         "leased forever"
     );
     run(&client, &add.replace("{}", "now() + interval '100 s'")).await;
-    let Earliest::In(pause) =
-        queue.earliest_of(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap()
+    let NextDue::In(pause) = queue.next_due(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap()
     else {
         panic!("due later")
     };
     assert!(pause > Duration::from_secs(60) && pause <= Duration::from_secs(100), "{pause:?}");
     run(&client, &add.replace("{}", "'-infinity'")).await;
     assert_eq!(
-        queue.earliest_of(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
-        Earliest::DueNow
+        queue.next_due(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
+        NextDue::DueNow
     );
     assert_eq!(claim(&main, &queue, "w", 5, LONG).await.len(), 1);
-    let Earliest::In(pause) =
-        queue.earliest_of(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap()
+    let NextDue::In(pause) = queue.next_due(&main, Mark::HEAD, &JobFilter::default(), false).await.unwrap()
     else {
         panic!("due later")
     };
@@ -275,10 +273,10 @@ fn from(from: Mark, lease: Duration) -> ClaimRequest {
 async fn a_claim_from_a_mark_passes_over_what_was_due_before_it_and_the_head_does_not() {
     for (_db, session, queue) in every_builtin().await {
         fill(&session, &queue, 2).await;
-        let last = queue.claim_request(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().last_due;
+        let last = queue.claim_with(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().last_due;
         let after = last.earlier_by(Duration::from_secs(2)).max(last.earlier_by(Duration::from_secs(0)));
         assert_eq!(
-            queue.claim_request(&session, &from(after, LONG)).await.unwrap().jobs.len(),
+            queue.claim_with(&session, &from(after, LONG)).await.unwrap().jobs.len(),
             1,
             "{}",
             queue.name()
@@ -286,8 +284,8 @@ async fn a_claim_from_a_mark_passes_over_what_was_due_before_it_and_the_head_doe
         fill(&session, &queue, 1).await;
         let beyond = last
             .earlier_by(Duration::ZERO)
-            .max(queue.claim_request(&session, &ClaimRequest::new("w", 5, LONG)).await.unwrap().last_due);
-        assert_eq!(queue.claim_request(&session, &from(beyond, OVER)).await.unwrap().jobs.len(), 0);
+            .max(queue.claim_with(&session, &ClaimRequest::new("w", 5, LONG)).await.unwrap().last_due);
+        assert_eq!(queue.claim_with(&session, &from(beyond, OVER)).await.unwrap().jobs.len(), 0);
     }
 }
 
@@ -301,12 +299,12 @@ async fn a_claim_and_a_check_of_waiting_jobs_only_leave_out_expired_leases() {
     for types in [None, Some(vec!["x".to_owned()])] {
         let which = JobFilter { types, ..JobFilter::default() };
         let claim = ClaimRequest { which, only_waiting: true, ..ClaimRequest::new("w", 5, OVER) };
-        assert_eq!(queue.claim_request(&session, &claim).await.unwrap().jobs.len(), 0);
+        assert_eq!(queue.claim_with(&session, &claim).await.unwrap().jobs.len(), 0);
         let check =
-            async |waiting| queue.earliest_of(&session, Mark::HEAD, &claim.which, waiting).await.unwrap();
-        assert_eq!((check(true).await, check(false).await), (Earliest::Nothing, Earliest::DueNow));
+            async |waiting| queue.next_due(&session, Mark::HEAD, &claim.which, waiting).await.unwrap();
+        assert_eq!((check(true).await, check(false).await), (NextDue::Nothing, NextDue::DueNow));
         let claim = ClaimRequest { only_waiting: false, ..claim };
-        assert_eq!(queue.claim_request(&session, &claim).await.unwrap().jobs.len(), 1);
+        assert_eq!(queue.claim_with(&session, &claim).await.unwrap().jobs.len(), 1);
     }
 }
 
@@ -325,13 +323,13 @@ async fn a_claim_takes_no_row_of_a_child_table_that_has_the_same_place() {
     .await;
     let queue = Queue::open(&session, Profile::find("jobs").unwrap()).await.unwrap();
     let claim = ClaimRequest { only_waiting: true, ..ClaimRequest::new("w", 1, LONG) };
-    assert_eq!(queue.claim_request(&session, &claim).await.unwrap().jobs.len(), 1);
+    assert_eq!(queue.claim_with(&session, &claim).await.unwrap().jobs.len(), 1);
     let count = async |worker: &str| {
         number(&client, &format!("select count(*) from pgwake.jobs where locked_by = '{worker}'")).await
     };
     assert_eq!(count("w").await, 1);
     // This one doesn't know of the child table.
     let claim = ClaimRequest { limit: 5, ..claim };
-    opened_before.claim_request(&session, &claim).await.unwrap();
+    opened_before.claim_with(&session, &claim).await.unwrap();
     assert_eq!((count("w").await, count("other").await), (3, 1));
 }

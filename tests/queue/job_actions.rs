@@ -142,7 +142,7 @@ async fn a_waiting_job_is_given_up_with_a_reason_that_names_the_operator_and_nob
             number(&client, "select count(*) from pgwake.actions where action = 'give up'").await,
             2
         );
-        let claim = queue.claim_request(&session, &ClaimRequest::new("w", 9, LONG)).await.unwrap();
+        let claim = queue.claim_with(&session, &ClaimRequest::new("w", 9, LONG)).await.unwrap();
         assert_eq!((claim.jobs.len(), claim.gave_up), (0, 0), "nobody runs them");
     }
 }
@@ -153,7 +153,7 @@ async fn a_scheduled_job_is_due_now_and_a_worker_is_woken_for_it() {
         let client = db.connect().await;
         let id = scheduled(&session, &queue).await;
         assert_eq!(
-            queue.claim_request(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().jobs.len(),
+            queue.claim_with(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().jobs.len(),
             0
         );
         let seen = shown(&session, &queue, &id).await;
@@ -477,7 +477,7 @@ async fn failed_jobs_of_one_type_are_retried_in_batches_of_100_with_one_wake_up_
                             max(job_type), min(attempts_was), min(operator), min(ledger)) from pgwake.actions";
         let expected = format!("250|250|retry|many|many|mail|mail|5|ann@desk|{}", queue.name());
         assert_eq!(ask(&client, noted).await.unwrap(), expected);
-        let claim = queue.claim_request(&session, &ClaimRequest::new("w", 300, LONG)).await.unwrap();
+        let claim = queue.claim_with(&session, &ClaimRequest::new("w", 300, LONG)).await.unwrap();
         assert_eq!((claim.jobs.len(), claim.gave_up), (250, 0));
         assert!(claim.jobs.iter().all(|j| j.max_attempts == Some(6)));
         assert_eq!(count(&of_type(&key), 1000).await, (0, false));

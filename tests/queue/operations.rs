@@ -90,7 +90,11 @@ async fn a_job_that_is_locked_gone_or_finished_is_said_to_be_so() {
     let job = claim_one(&session, &queue, "w", LONG).await;
     let (mut operator, _) = operator(&db);
     let preview = look(&mut operator, JobAction::Release, Which::Job(id.clone())).await;
-    assert_eq!(preview.typing, Some(("the job id".to_owned(), id.clone())), "its lease hasn't expired");
+    assert_eq!(
+        preview.typed_confirmation,
+        Some(("the job id".to_owned(), id.clone())),
+        "its lease hasn't expired"
+    );
     let nothing = |why: &str| format!("nothing was changed: {why}");
     run(&client, "begin; select from pgwake.jobs for update").await;
     let locked = nothing("another session has locked the job");
@@ -117,7 +121,7 @@ async fn all_leases_of_a_dead_worker_are_released_in_one_step_and_nobody_elses()
     let (mut operator, _) = operator(&db);
     let only = JobMatch { workers: Some(vec!["dead".into()]), live: true, ..JobMatch::default() };
     let preview = look(&mut operator, JobAction::Release, Which::All(only)).await;
-    assert_eq!(preview.typing, Some(("the worker's name".to_owned(), "dead".to_owned())));
+    assert_eq!(preview.typed_confirmation, Some(("the worker's name".to_owned(), "dead".to_owned())));
     let ended = operator.run(&preview).await.unwrap();
     assert_eq!(ended.text, "5 jobs released; a wake-up was sent");
     let left = "select string_agg(distinct locked_by, ' ') from pgwake.jobs where status = 'running'";

@@ -40,7 +40,7 @@ async fn claim_in_pairs(
     let mut topics = Vec::new();
     loop {
         let request = ClaimRequest { which: which.clone(), from, ..ClaimRequest::new("w", 2, LONG) };
-        let jobs = queue.claim_request(session, &request).await.unwrap().jobs;
+        let jobs = queue.claim_with(session, &request).await.unwrap().jobs;
         if jobs.is_empty() {
             return topics;
         }

@@ -10,9 +10,7 @@ use crate::support::{Db, database};
 use pgwake::model::JobAction;
 use pgwake::postgres::Session;
 use pgwake::queue::profile::{Profile, builtin};
-use pgwake::queue::{
-    ClaimRequest, Earliest, Failure, Giveback, JobFilter, Mark, NewJob, Queue, QueueError,
-};
+use pgwake::queue::{ClaimRequest, Failure, Giveback, JobFilter, Mark, NewJob, NextDue, Queue, QueueError};
 
 /// A table of somebody who likes names with a dot, a space and double quotes in them, with an enum for
 /// the states.
@@ -91,8 +89,8 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
     assert_eq!(state_of(&first).await, p.states.ready);
     assert_eq!(queue.counts(session, 5).await.unwrap().ready, Some((5, true)));
     assert_eq!(
-        queue.earliest_of(session, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
-        Earliest::DueNow
+        queue.next_due(session, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
+        NextDue::DueNow
     );
     assert!(queue.oldest_ready(session).await.unwrap().0.unwrap() >= 0.0);
 
@@ -149,13 +147,13 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
         assert_eq!(claim_one(session, queue, "dead", OVER).await.id, next.id);
     }
     assert_eq!(
-        queue.claim_request(session, &ClaimRequest::new("w", 9, LONG)).await.unwrap().jobs.len(),
+        queue.claim_with(session, &ClaimRequest::new("w", 9, LONG)).await.unwrap().jobs.len(),
         1,
         "its last attempt"
     );
     let over = format!("update {} t set {} = now() where {}", p.relation(), until(p), p.is_running());
     run(&client, &over).await;
-    let claim = queue.claim_request(session, &ClaimRequest::new("w", 9, LONG)).await.unwrap();
+    let claim = queue.claim_with(session, &ClaimRequest::new("w", 9, LONG)).await.unwrap();
     assert_eq!((claim.gave_up, claim.jobs.len()), (1, 3), "the dead one is not run again");
     assert_eq!(state_of(&next.id).await, p.states.failed);
 

@@ -147,7 +147,7 @@ async fn an_infinite_time_never_breaks_a_figure() {
         leases.iter().map(|l| (l.job_type.as_str(), l.expires)).collect::<Vec<_>>(),
         [("b", None), ("a", None)]
     );
-    queue.earliest_of(&session, Mark::HEAD, &JobFilter::default(), false).await.unwrap();
+    queue.next_due(&session, Mark::HEAD, &JobFilter::default(), false).await.unwrap();
     let mut got: Vec<String> =
         claim(&session, &queue, "w", 9, LONG).await.into_iter().map(|j| j.job_type).collect();
     got.sort();
@@ -228,7 +228,7 @@ async fn every_figure_can_be_read_on_a_read_only_session() {
     assert_eq!(queue.next_scheduled(&stats).await.unwrap(), None);
     assert_eq!(queue.leases(&stats, 9).await.unwrap().len(), 1);
     assert!(queue.arrived(&stats).await.unwrap().is_some());
-    let refused = queue.claim_request(&stats, &ClaimRequest::new("w", 1, LONG)).await.unwrap_err();
+    let refused = queue.claim_with(&stats, &ClaimRequest::new("w", 1, LONG)).await.unwrap_err();
     assert_eq!(refused.sqlstate(), Some("25006"), "{refused}");
 }
 

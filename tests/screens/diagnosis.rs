@@ -289,22 +289,22 @@ fn a_type_that_waits_while_others_are_done_is_named() {
 
 #[test]
 fn a_transaction_that_keeps_dead_rows_is_named() {
-    let with = |pin: Option<VacuumBlocker>| {
+    let with = |blocker: Option<VacuumBlocker>| {
         let mut app = after(busy_queue);
         let mut sample = app.sample().unwrap().clone();
-        let old = pin.map(|pin| OldSnapshot { pin, read_ms: 430.0 });
+        let old = blocker.map(|blocker| OldSnapshot { blocker, read_ms: 430.0 });
         sample.evidence.old_snapshot = Reading::exact(old, sample.taken_at);
         send(&mut app, END as f64, Event::Sample(Box::new(sample)));
         app
     };
-    let pin = VacuumBlocker {
+    let blocker = VacuumBlocker {
         pid: Some(4711),
         name: "report".into(),
         seconds: Some(11_520.0),
         ..VacuumBlocker::default()
     };
     let text = "pid 4711 (report), open for 3h12m, keeps dead rows, and finding the first job takes 430ms";
-    expect(&with(Some(pin)), "old-snapshot", Level::Warn, text);
+    expect(&with(Some(blocker)), "old-snapshot", Level::Warn, text);
     assert_eq!(with(None).diagnosis(end()).name, "healthy");
 }
 

@@ -83,7 +83,7 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
     preview.facts.push(("queue".into(), "jobs  pgwake.jobs".into()));
     preview.sql = "with pick as materialized (\n  select t.ctid as at from pgwake.jobs t\n)".into();
     if let Some((what, text)) = typing {
-        preview.typing = Some((what.into(), text.into()));
+        preview.typed_confirmation = Some((what.into(), text.into()));
         preview.warnings.push(
             "This lease hasn't expired: mail-worker-7 may be running the job right now, and then it runs twice."
                 .into(),
@@ -289,7 +289,7 @@ pub fn no_backlog(second: u64) -> Backlog {
             },
             at,
         ),
-        pins: Reading::exact(Vec::new(), at),
+        vacuum_blockers: Reading::exact(Vec::new(), at),
         inconsistent: Reading::exact(Inconsistent::default(), at),
         triggers: Reading::exact(Vec::new(), at),
         pass_ms: 4.2,
@@ -520,7 +520,7 @@ pub fn sessions() -> Vec<Session> {
 }
 
 /// What holds something without a session.
-pub fn pins() -> Vec<VacuumBlocker> {
+pub fn vacuum_blockers() -> Vec<VacuumBlocker> {
     let one = |kind, name: &str, about: &str, xids, seconds| VacuumBlocker {
         kind,
         name: name.into(),
@@ -723,7 +723,7 @@ fn build_busy() -> App {
         }
     }
     let mut b = some_backlog(END - 4);
-    b.pins = Reading::exact(pins(), b.taken_at);
+    b.vacuum_blockers = Reading::exact(vacuum_blockers(), b.taken_at);
     slow(&mut app, END - 4, b);
     let mut s = app.sample().unwrap().clone();
     s.sessions = Reading::exact(sessions(), s.taken_at);

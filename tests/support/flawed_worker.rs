@@ -165,7 +165,7 @@ impl Life {
             let mark = *self.mark.lock().unwrap();
             let request =
                 ClaimRequest { from: mark, ..ClaimRequest::new(&self.setup.name, batch, s.lease) };
-            let claim = queue.claim_request(&session, &request).await?;
+            let claim = queue.claim_with(&session, &request).await?;
             if self.has(Flaw::OnlyLaterJobs) {
                 *self.mark.lock().unwrap() = mark.max(claim.last_due);
             }

@@ -116,7 +116,7 @@ pub async fn fill(session: &Session, queue: &Queue, n: usize) -> Vec<String> {
 
 /// Claims for `holder` with a lease.
 pub async fn claim(session: &Session, queue: &Queue, holder: &str, n: usize, lease: Duration) -> Vec<Job> {
-    queue.claim_request(session, &ClaimRequest::new(holder, n, lease)).await.expect("a claim").jobs
+    queue.claim_with(session, &ClaimRequest::new(holder, n, lease)).await.expect("a claim").jobs
 }
 
 /// Claims exactly one job.

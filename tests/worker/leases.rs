@@ -213,7 +213,7 @@ async fn a_message_whose_worker_always_crashes_fails_after_its_last_expiry_and_a
             assert_eq!((lease.attempts, lease.expiries), (Some(0), Some(n)));
             crash(&client).await;
         }
-        let claim = queue.claim_request(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap();
+        let claim = queue.claim_with(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap();
         assert_eq!((claim.jobs.len(), claim.gave_up), (0, 1));
         let facts = queue.job(&session, &id, false).await.unwrap().unwrap();
         assert_eq!((facts.row.state, facts.row.attempts), (Some(JobState::Failed), Some(0)));
@@ -243,7 +243,7 @@ async fn a_message_that_crashes_workers_does_not_take_its_neighbours_with_it() {
     let client = db.connect().await;
     let ids = fill(&session, &queue, 10).await;
     for _ in 0..100 {
-        let claim = queue.claim_request(&session, &ClaimRequest::new("w", 10, LONG)).await.unwrap();
+        let claim = queue.claim_with(&session, &ClaimRequest::new("w", 10, LONG)).await.unwrap();
         if claim.jobs.iter().any(|j| j.id == ids[4]) {
             crash(&client).await;
         } else {

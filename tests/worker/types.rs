@@ -43,7 +43,7 @@ async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
         let which = JobFilter { types: Some(vec!["rare".into(), "none".into()]), ..JobFilter::default() };
         let ask = || ClaimRequest { which: which.clone(), ..ClaimRequest::new("w", 10, LONG) };
         // The statement is planned while the table is empty.
-        assert_eq!(queue.claim_request(&session, &ask()).await.unwrap().jobs.len(), 0);
+        assert_eq!(queue.claim_with(&session, &ask()).await.unwrap().jobs.len(), 0);
         run(
             &sql,
             &format!("set statement_timeout = 0; {insert} select 'other' from generate_series(1, 1000000)"),
@@ -55,7 +55,7 @@ async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
         for _ in 0..9 {
             run(&sql, &format!("{insert} values ('rare')")).await;
             let began = Instant::now();
-            assert_eq!(queue.claim_request(&session, &ask()).await.unwrap().jobs.len(), 1);
+            assert_eq!(queue.claim_with(&session, &ask()).await.unwrap().jobs.len(), 1);
             took.push(began.elapsed());
         }
         took.sort();

@@ -110,7 +110,7 @@ mod tests {
     fn without_data_nothing_is_good_and_a_calm_queue_has_no_finding() {
         let empty = Sample::empty("jobs", AT);
         for finding in FINDINGS.iter().filter(|f| f.name != STALE) {
-            assert!(verdict(finding.name, &empty).gap().is_some(), "{}", finding.name);
+            assert!(verdict(finding.name, &empty).why_unjudged().is_some(), "{}", finding.name);
             let calm = verdict(finding.name, &calm("jobs"));
             let is_slow = ["type-waits", "old-snapshot"].contains(&finding.name);
             assert!(calm == Verdict::Good || is_slow, "{}: {calm:?}", finding.name);

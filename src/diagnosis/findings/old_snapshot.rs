@@ -10,9 +10,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.old_snapshot;
     let Some(found) = reading.current() else { return Judged::unread(reading) };
     let Some(old) = found else { return Judged::good("none") };
-    let name = old.pin.who();
+    let name = old.blocker.who();
     // For a standby, `seconds` is the replication lag, not a transaction's age.
-    let open = old.pin.seconds.filter(|_| old.pin.kind != VacuumBlockerKind::Standby);
+    let open = old.blocker.seconds.filter(|_| old.blocker.kind != VacuumBlockerKind::Standby);
     let lasted = open.map_or_else(String::new, |s| format!(", open for {}", age(s)));
     Judged::bad(name.clone()).because(format!(
         "{name}{lasted}, keeps dead rows, and finding the first job takes {}",

@@ -60,8 +60,8 @@ fn alive(s: &Sample) -> Option<impl Iterator<Item = &WorkerRow>> {
     Some(s.workers.current()?.iter().filter(|w| w.is_alive(s.taken_at)))
 }
 
-fn pins(b: &Backlog, kind: VacuumBlockerKind) -> Option<impl Iterator<Item = &VacuumBlocker>> {
-    Some(b.pins.current()?.iter().filter(move |p| p.kind == kind))
+fn blockers(b: &Backlog, kind: VacuumBlockerKind) -> Option<impl Iterator<Item = &VacuumBlocker>> {
+    Some(b.vacuum_blockers.current()?.iter().filter(move |p| p.kind == kind))
 }
 
 const NONE: &[&str] = &[];
@@ -93,11 +93,11 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").with_value(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64)),
     metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0)))),
     metric("pgwake_standby_behind_seconds", NONE, "On a standby: how far its data is behind the primary.").with_value(|s| s.evidence.behind.current().copied()),
-    metric("pgwake_oldest_snapshot_transactions", NONE, "Age, in transactions, of the oldest snapshot, prepared transaction, replication slot or standby. Vacuum can't remove younger dead rows.").of_backlog(|b| Some(b.pins.current()?.iter().filter_map(|p| p.xids).max().unwrap_or(0) as f64)),
-    metric("pgwake_prepared_transactions", NONE, "Prepared transactions that were neither committed nor rolled back.").of_backlog(|b| pins(b, VacuumBlockerKind::Prepared).map(|all| all.count() as f64)),
-    metric("pgwake_prepared_transactions_capped", NONE, "1 if pgwake_prepared_transactions stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(pins(b, VacuumBlockerKind::Prepared)?.count() >= bounds::PINS)),
-    metric("pgwake_unread_slots", NONE, "Replication slots that nobody reads, but that make the server keep WAL or dead rows.").of_backlog(|b| Some(pins(b, VacuumBlockerKind::Slot)?.filter(|p| p.pid.is_none()).count() as f64)),
-    metric("pgwake_unread_slots_capped", NONE, "1 if pgwake_unread_slots stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(pins(b, VacuumBlockerKind::Slot)?.count() >= bounds::PINS)),
+    metric("pgwake_oldest_snapshot_transactions", NONE, "Age, in transactions, of the oldest snapshot, prepared transaction, replication slot or standby. Vacuum can't remove younger dead rows.").of_backlog(|b| Some(b.vacuum_blockers.current()?.iter().filter_map(|p| p.xids).max().unwrap_or(0) as f64)),
+    metric("pgwake_prepared_transactions", NONE, "Prepared transactions that were neither committed nor rolled back.").of_backlog(|b| blockers(b, VacuumBlockerKind::Prepared).map(|all| all.count() as f64)),
+    metric("pgwake_prepared_transactions_capped", NONE, "1 if pgwake_prepared_transactions stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(blockers(b, VacuumBlockerKind::Prepared)?.count() >= bounds::VACUUM_BLOCKERS)),
+    metric("pgwake_unread_slots", NONE, "Replication slots that nobody reads, but that make the server keep WAL or dead rows.").of_backlog(|b| Some(blockers(b, VacuumBlockerKind::Slot)?.filter(|p| p.pid.is_none()).count() as f64)),
+    metric("pgwake_unread_slots_capped", NONE, "1 if pgwake_unread_slots stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(blockers(b, VacuumBlockerKind::Slot)?.count() >= bounds::VACUUM_BLOCKERS)),
     metric("pgwake_jobs", STATE, "Jobs by state. Counting stops at a limit, see pgwake_jobs_capped."),
     metric("pgwake_jobs_capped", STATE, "1 if there may be more jobs than pgwake_jobs says, because the count stopped at its limit or row security hides rows."),
     metric("pgwake_expired_leases", QUEUE, "Running jobs whose lease has expired."),

@@ -148,7 +148,7 @@ fn add_alerts(page: &mut Page, x: &Exporter, s: &Sample, is_first: bool) {
             continue;
         }
         let phase = state.phase;
-        if phase == Phase::Ok && alert.judge(facts).verdict.gap().is_some() {
+        if phase == Phase::Ok && alert.judge(facts).verdict.why_unjudged().is_some() {
             continue;
         }
         let queue = if is_of_server { "" } else { s.queue.as_str() };

@@ -81,16 +81,16 @@ fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
     }
     let name = ui.piece("oldest snapshot ", Role::Dim);
     let backlog = ui.app.backlog()?;
-    if let Some(why) = backlog.pins.trouble().filter(|why| **why != Trouble::NotYet) {
+    if let Some(why) = backlog.vacuum_blockers.trouble().filter(|why| **why != Trouble::NotYet) {
         return Some(vec![name, ui.piece(format!("— {why}"), Role::Unknown)]);
     }
     let line = ui.app.sessions().into_iter().find(|l| l.is_oldest)?;
-    let pin = backlog.pins.value()?.first()?;
-    let xids = count(pin.xids?.unsigned_abs());
-    let lasted = pin.seconds.map_or_else(String::new, |s| format!(", {}", age(s)));
+    let blocker = backlog.vacuum_blockers.value()?.first()?;
+    let xids = count(blocker.xids?.unsigned_abs());
+    let lasted = blocker.seconds.map_or_else(String::new, |s| format!(", {}", age(s)));
     let owner = match line.session() {
         Some(s) => format!("pid {} ({})", s.pid, s.application),
-        None => pin.name.clone(),
+        None => blocker.name.clone(),
     };
     let old = format!(", {xids} transactions{lasted} old: dead rows pile up");
     Some(vec![name, ui.piece(owner, Role::Warn), ui.piece(old, Role::Dim)])

@@ -203,7 +203,7 @@ fn legend_entry(cell: Cell) -> (&'static str, Role, &'static str) {
         Cell::Unknown => (" ", Role::Dim, ""),
         Cell::Asleep => ("z", Role::Dim, "asleep"),
         Cell::Woken => ("◉", Role::Accent, "woken by NOTIFY"),
-        Cell::Joining => ("░", Role::Accent, "waits for more"),
+        Cell::Debouncing => ("░", Role::Accent, "waits for more"),
         Cell::Timer => ("◷", Role::Warn, "woken by its timer"),
         Cell::Working => ("█", Role::Ok, "works"),
         Cell::FoundNothing => ("○", Role::Text, "no job left"),
@@ -222,7 +222,7 @@ fn draw_legend(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut pieces = Vec::new();
     for cell in [
         Cell::Woken,
-        Cell::Joining,
+        Cell::Debouncing,
         Cell::Working,
         Cell::FoundNothing,
         Cell::Timer,

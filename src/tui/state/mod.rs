@@ -133,7 +133,7 @@ impl App {
     }
 
     /// Sets the user's keys and themes, which recordings don't contain.
-    pub fn set_person(&mut self, keys: Keymap, themes: Vec<String>) {
+    pub fn set_keys_and_themes(&mut self, keys: Keymap, themes: Vec<String>) {
         self.setup.keys = keys;
         self.setup.themes = themes;
     }

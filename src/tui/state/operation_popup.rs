@@ -67,12 +67,13 @@ impl Popup {
     /// The preview, if Enter would confirm it now.
     pub fn confirmable(&self) -> Option<&Preview> {
         let preview = self.preview.as_ref().filter(|_| self.phase == Phase::Asking)?;
-        preview.typing.as_ref().is_none_or(|(_, text)| *text == self.typed).then_some(preview)
+        preview.typed_confirmation.as_ref().is_none_or(|(_, text)| *text == self.typed).then_some(preview)
     }
 
     /// Tab completion for a partly typed confirmation text. Numbers aren't completed: they are short enough to type.
     pub fn completion(&self) -> Option<&str> {
-        let (_, text) = self.preview.as_ref()?.typing.as_ref().filter(|_| self.phase == Phase::Asking)?;
+        let (_, text) =
+            self.preview.as_ref()?.typed_confirmation.as_ref().filter(|_| self.phase == Phase::Asking)?;
         let rest = text.strip_prefix(&self.typed).filter(|_| !self.typed.is_empty())?;
         (!rest.is_empty() && Self::is_long(text)).then_some(rest)
     }
@@ -88,7 +89,7 @@ impl Popup {
             return Outcome::Stay;
         }
         let preview = self.preview.as_ref();
-        let types = preview.is_some_and(|p| p.typing.is_some());
+        let types = preview.is_some_and(|p| p.typed_confirmation.is_some());
         let can_stop = preview.is_some_and(Preview::can_be_stopped);
         match (key, &mut self.phase) {
             (Key::Tab, _) => self.shows_sql = !self.shows_sql,

@@ -26,7 +26,7 @@ impl SessionLine {
     pub fn key(&self) -> RowKey {
         match &self.held {
             Held::Session(s) => RowKey::new(s.pid),
-            Held::VacuumBlocker(p) => pin_key(p),
+            Held::VacuumBlocker(p) => blocker_key(p),
         }
     }
 
@@ -38,7 +38,7 @@ impl SessionLine {
     }
 }
 
-fn pin_key(p: &VacuumBlocker) -> RowKey {
+fn blocker_key(p: &VacuumBlocker) -> RowKey {
     match (p.kind, p.pid) {
         (VacuumBlockerKind::Session, Some(pid)) => RowKey::new(pid),
         _ => RowKey { id: p.name.clone(), token: format!("{:?}", p.kind) },
@@ -51,10 +51,10 @@ const OLD_XIDS: i64 = 10_000;
 /// Builds the default order. Blockers of other sessions or of due jobs come first, each with its waiters below it. Next
 /// come sessions that hold up notifications, the remaining sessions, and snapshots without a session. A session with
 /// several blockers is listed below the first.
-fn build_tree(sessions: &[Session], pins: &[VacuumBlocker]) -> Vec<SessionLine> {
-    let oldest = pins.iter().find(|p| p.xids.is_some_and(|n| n >= OLD_XIDS)).map(pin_key);
+fn build_tree(sessions: &[Session], vacuum_blockers: &[VacuumBlocker]) -> Vec<SessionLine> {
+    let oldest = vacuum_blockers.iter().find(|p| p.xids.is_some_and(|n| n >= OLD_XIDS)).map(blocker_key);
     let listed = |pid: i32| sessions.iter().position(|s| s.pid == pid);
-    let others: Vec<&VacuumBlocker> = pins
+    let others: Vec<&VacuumBlocker> = vacuum_blockers
         .iter()
         .filter(|p| match (p.kind, p.pid) {
             (VacuumBlockerKind::Session, Some(pid)) => {
@@ -69,8 +69,9 @@ fn build_tree(sessions: &[Session], pins: &[VacuumBlocker]) -> Vec<SessionLine> 
         let pid = lock.by.iter().find(|pid| **pid != s.pid && listed(**pid).is_some());
         pid.map(RowKey::new).or_else(|| {
             let gid = lock.prepared.as_ref()?;
-            let pin = others.iter().find(|p| p.kind == VacuumBlockerKind::Prepared && p.name == *gid)?;
-            Some(pin_key(pin))
+            let blocker =
+                others.iter().find(|p| p.kind == VacuumBlockerKind::Prepared && p.name == *gid)?;
+            Some(blocker_key(blocker))
         })
     };
     let parents: Vec<Option<RowKey>> = sessions.iter().map(parent).collect();
@@ -92,9 +93,9 @@ fn build_tree(sessions: &[Session], pins: &[VacuumBlocker]) -> Vec<SessionLine> 
         tree.session(i, 0);
     }
     let (held, idle): (Vec<&&VacuumBlocker>, Vec<&&VacuumBlocker>) =
-        others.iter().partition(|p| has_waiters(&pin_key(p)));
+        others.iter().partition(|p| has_waiters(&blocker_key(p)));
     for p in held {
-        tree.pin(p);
+        tree.add_vacuum_blocker(p);
     }
     // sessions in a deadlock wait for each other, so no root leads to them
     for (i, parent) in parents.iter().enumerate() {
@@ -106,7 +107,7 @@ fn build_tree(sessions: &[Session], pins: &[VacuumBlocker]) -> Vec<SessionLine> 
         tree.session(i, 0);
     }
     for p in idle {
-        tree.pin(p);
+        tree.add_vacuum_blocker(p);
     }
     let mut out = tree.out;
     for line in &mut out {
@@ -136,9 +137,9 @@ impl Tree<'_> {
         self.below(&RowKey::new(self.sessions[i].pid), at, depth);
     }
 
-    fn pin(&mut self, p: &VacuumBlocker) {
+    fn add_vacuum_blocker(&mut self, p: &VacuumBlocker) {
         let at = self.push(Held::VacuumBlocker(Box::new(p.clone())), 0);
-        self.below(&pin_key(p), at, 0);
+        self.below(&blocker_key(p), at, 0);
     }
 
     fn below(&mut self, key: &RowKey, at: usize, depth: usize) {
@@ -153,8 +154,9 @@ impl Tree<'_> {
 
 pub(super) fn session_lines(app: &App) -> Vec<SessionLine> {
     let sessions = app.sample().and_then(|s| s.sessions.value()).map_or(&[][..], Vec::as_slice);
-    let pins = app.backlog().and_then(|b| b.pins.value()).map_or(&[][..], Vec::as_slice);
-    build_tree(sessions, pins)
+    let vacuum_blockers =
+        app.backlog().and_then(|b| b.vacuum_blockers.value()).map_or(&[][..], Vec::as_slice);
+    build_tree(sessions, vacuum_blockers)
 }
 
 #[cfg(test)]
@@ -194,15 +196,15 @@ mod tests {
     fn a_prepared_transaction_has_its_waiters_below_it() {
         let mut waiter = session(7, &[]);
         waiter.lock = Some(LockWait { prepared: Some("p".into()), ..LockWait::default() });
-        let pin = VacuumBlocker {
+        let blocker = VacuumBlocker {
             kind: VacuumBlockerKind::Prepared,
             name: "p".into(),
             ..VacuumBlocker::default()
         };
         let slot =
             VacuumBlocker { kind: VacuumBlockerKind::Slot, name: "s".into(), ..VacuumBlocker::default() };
-        let out = build_tree(&[waiter], &[slot, pin.clone()]);
+        let out = build_tree(&[waiter], &[slot, blocker.clone()]);
         assert_eq!(outline(&out), [(0, 0, 1), (7, 1, 0), (0, 0, 0)]);
-        assert_eq!(out[0].key(), pin_key(&pin));
+        assert_eq!(out[0].key(), blocker_key(&blocker));
     }
 }

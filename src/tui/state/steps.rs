@@ -33,7 +33,7 @@ pub enum Cell {
     /// A wake-up arrived while the worker was asleep.
     Woken,
     /// The worker waits briefly, so that one scan covers several wake-ups.
-    Joining,
+    Debouncing,
     /// The worker started a fallback scan.
     Timer,
     Working,
@@ -160,8 +160,8 @@ impl Steps {
             let mut shown = None;
             while let Some(moment) = steps.next_if(|m| m.at < *end) {
                 let (next, mark) = match &moment.step {
-                    Step::Heard(_) if matches!(state, Cell::Working | Cell::Joining) => (state, None),
-                    Step::Heard(_) => (Cell::Joining, Some(Cell::Woken)),
+                    Step::Heard(_) if matches!(state, Cell::Working | Cell::Debouncing) => (state, None),
+                    Step::Heard(_) => (Cell::Debouncing, Some(Cell::Woken)),
                     Step::Looked(ScanReason::Fallback) if state != Cell::Working => {
                         (Cell::Asleep, Some(Cell::Timer))
                     }
@@ -213,12 +213,12 @@ impl Steps {
             Step::FoundNothing => true,
             _ => *who == worker && m.at <= claimed.at,
         });
-        tell(steps)
+        to_lines(steps)
     }
 
     /// Everything that happened between two moments.
     pub fn story(&self, from: DateTime<Utc>, to: DateTime<Utc>) -> Vec<Line> {
-        tell(self.between(from, to).filter(|(who, _)| **who != Who::Dashboard))
+        to_lines(self.between(from, to).filter(|(who, _)| **who != Who::Dashboard))
     }
 }
 
@@ -302,7 +302,7 @@ impl Group<'_> {
     }
 }
 
-fn tell<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Line> {
+fn to_lines<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Line> {
     let mut steps: Vec<_> = steps.collect();
     steps.sort_by_key(|(_, m)| m.at);
     let mut groups: Vec<Group<'_>> = Vec::new();
@@ -440,9 +440,9 @@ mod tests {
     fn lanes_show_what_each_worker_does() {
         let edges: Vec<_> = (9..=16).map(|tenth| at(tenth * 100)).collect();
         let look = |name: &str| one_job().cells(&worker(name), &edges);
-        use Cell::{Asleep, FoundNothing, Joining, Unknown, Woken, Working};
+        use Cell::{Asleep, Debouncing, FoundNothing, Unknown, Woken, Working};
         assert_eq!(look("a"), [Unknown, Woken, Working, Working, Working, Working, Asleep]);
-        assert_eq!(look("b"), [Unknown, Woken, Joining, FoundNothing, Asleep, Asleep, Asleep]);
+        assert_eq!(look("b"), [Unknown, Woken, Debouncing, FoundNothing, Asleep, Asleep, Asleep]);
         assert_eq!(one_job().counts(&Who::Producer, &edges), [0, 1, 0, 0, 0, 0, 0]);
     }
 }

@@ -39,7 +39,7 @@ fn line(
     };
     let unknown = match &judged {
         None => Some("not read yet".to_owned()),
-        Some(judged) => judged.verdict.gap().map(str::to_owned),
+        Some(judged) => judged.verdict.why_unjudged().map(str::to_owned),
     };
     let (mark, role, word) = match state.phase {
         Phase::Firing { since: at } => (level_symbol(alert.level), Role::for_level(alert.level), since(at)),

@@ -36,7 +36,7 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
             for warning in &p.warnings {
                 push_wrapped(ui, &mut question, &format!("▲ {warning}"), Role::Warn, cells);
             }
-            if let Some((what, text)) = &p.typing {
+            if let Some((what, text)) = &p.typed_confirmation {
                 let tab = if Popup::is_long(text) { ", or its first letter and Tab" } else { "" };
                 question.push(vec![
                     ui.piece(format!("Type {what} to confirm{tab}: "), Role::Text),

@@ -58,7 +58,7 @@ pub(super) fn rows(ui: Ui<'_>, kept: &SessionLine, cells: usize) -> Rows {
         Held::VacuumBlocker(p) => {
             rows.extend(pin_facts(ui, p, cells));
             rows.push(Vec::new());
-            push_wrapped(ui, &mut rows, &describe_pin(p), Role::Dim, cells);
+            push_wrapped(ui, &mut rows, &describe_vacuum_blocker(p), Role::Dim, cells);
         }
     }
     rows.push(Vec::new());
@@ -114,7 +114,7 @@ fn pin_facts(ui: Ui<'_>, p: &VacuumBlocker, cells: usize) -> Rows {
 }
 
 /// Explains why a blocker without a session matters, and how to end it.
-fn describe_pin(p: &VacuumBlocker) -> String {
+fn describe_vacuum_blocker(p: &VacuumBlocker) -> String {
     let name = quote_literal(&p.name);
     match p.kind {
         VacuumBlockerKind::Prepared => format!(
