@@ -303,7 +303,8 @@ impl EventLoop {
         signals.suspend().await
     }
 
-    /// Retakes the terminal, then resumes the network thread: a process that waits for the terminal must not LISTEN.
+    /// Retakes the terminal before it resumes the network thread. Retaking can stop the process again, and a stopped
+    /// listener would fill the notification queue.
     fn resume(&mut self, guard: &mut Guard) -> io::Result<()> {
         guard.take_again()?;
         self.update_size(guard);

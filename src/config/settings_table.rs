@@ -30,7 +30,6 @@ pub(super) const SECTIONS: &[(&str, &str)] = &[
     ("worker", "Workers: the one in the dashboard, and `pgwake work`."),
 ];
 
-/// A value as TOML.
 fn show<T: Serialize + ?Sized>(value: &T) -> String {
     Value::try_from(value).map(|value| value.to_string()).unwrap_or_default()
 }

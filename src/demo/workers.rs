@@ -30,7 +30,6 @@ const RESTART_AFTER: Duration = Duration::from_secs(4);
 /// Time that workers get to stop, on top of their grace time.
 const BEYOND_GRACE: Duration = Duration::from_secs(5);
 
-/// Settings that all workers of the demo share.
 #[derive(Clone)]
 pub(super) struct WorkerConfig {
     pub conninfo: Conninfo,

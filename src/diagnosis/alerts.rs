@@ -84,7 +84,6 @@ impl State {
     }
 }
 
-/// States of the alerts of one queue.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct QueueAlerts {

@@ -25,7 +25,6 @@ pub struct Inputs<'a> {
     pub alerts: &'a QueueAlerts,
     pub series: &'a Series,
     pub link: &'a LinkState,
-    /// Monotonic time now.
     pub mono: Duration,
 }
 
@@ -96,8 +95,8 @@ fn disconnected(
     answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
 }
 
-/// Lists findings that are bad or still firing, critical first. Within a level, current problems come before alerts
-/// that still fire although their value may have recovered. Alerts that can't be judged now come last.
+/// Lists findings that are bad or still firing. Those that can be judged come first, sorted by level. Within a level,
+/// current problems come before alerts that still fire although their value may have recovered.
 pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
     let judged = alerts.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
     let mut found: Vec<_> = judged

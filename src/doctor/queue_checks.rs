@@ -102,8 +102,8 @@ pub(super) async fn time_columns(session: &Session, queue: &Queue) -> Result<Che
     }
     let shown: Vec<String> = names.iter().map(|n| clean(n)).collect();
     let text = format!(
-        "no time zone in {}: each session uses its own, this one {zone}. If two differ, jobs start and leases \
-         expire hours early or late",
+        "no time zone in {}: each session reads them in its own zone, here {zone}. If sessions use different \
+         zones, jobs start and leases expire hours early or late",
         shown.join(", ")
     );
     let zone = quote_literal(&zone);
@@ -113,8 +113,8 @@ pub(super) async fn time_columns(session: &Session, queue: &Queue) -> Result<Che
         .collect();
     Ok(Check::warn(CHECK, text)
         .advice(
-            "use one time zone everywhere. Or, if all programs write in this one, stop the workers and \
-                 convert the columns, which locks and rewrites the table",
+            "use one time zone everywhere. Or, if all programs write times in this session's zone, stop \
+                 the workers and convert the columns, which locks and rewrites the table",
         )
         .sql_all(ddl(queue, format!("alter table {} {};", queue.profile().relation(), change.join(", ")))))
 }

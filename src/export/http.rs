@@ -26,8 +26,7 @@ pub struct Limits {
     pub head: usize,
     /// Maximum number of request headers. Requests with more get status 431.
     pub headers: usize,
-    /// Timeout for receiving the request head.
-    pub head_within: Duration,
+    pub head_timeout: Duration,
     /// Timeout for the whole connection. Clients that read too slowly are cut off.
     pub connection_timeout: Duration,
     pub connections: usize,
@@ -38,7 +37,7 @@ impl Default for Limits {
         Self {
             head: 16 * 1024,
             headers: 64,
-            head_within: Duration::from_secs(3),
+            head_timeout: Duration::from_secs(3),
             connection_timeout: Duration::from_secs(10),
             connections: 64,
         }
@@ -96,7 +95,7 @@ async fn connection(stream: TcpStream, pages: Pages, limits: Limits) {
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(limits.head_within)
+        .header_read_timeout(limits.head_timeout)
         .max_buf_size(limits.head)
         .max_headers(limits.headers)
         .keep_alive(false)
@@ -126,7 +125,7 @@ fn answer(request: &Request<Incoming>, pages: &Pages) -> Response<Full<Bytes>> {
     let page = if allowed {
         pages(request.uri().path(), host(request)).unwrap_or_else(|| Page::plain(404, "no such page"))
     } else {
-        Page::plain(405, "GET only")
+        Page::plain(405, "GET and HEAD only")
     };
     let mut response = Response::new(Full::new(Bytes::from(page.text)));
     *response.status_mut() = StatusCode::from_u16(page.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);

@@ -18,7 +18,6 @@ const SUM_UP: Duration = Duration::from_secs(10);
 pub struct Log {
     /// Lines about problems, and when they were logged.
     problems: HashMap<String, Instant>,
-    /// Claimed jobs by queue.
     claimed: HashMap<String, Claimed>,
 }
 

@@ -30,7 +30,6 @@ impl JobAction {
         }
     }
 
-    /// The job states that the action applies to.
     pub fn states(self) -> &'static [JobState] {
         match self {
             Self::Release => &[JobState::Running],

@@ -7,8 +7,7 @@ use crate::postgres::{Error, Session, Used};
 use crate::queue::{self, Audit, Change, Queue, QueueError};
 use crate::text::{age, ago, attempts, clean, clean_block, count, counted};
 
-/// Maximum number of jobs in one operation.
-const MOST: i64 = 100_000;
+const MAX_JOBS: i64 = 100_000;
 
 impl Operator {
     pub(super) async fn preview_jobs(
@@ -26,8 +25,10 @@ impl Operator {
         let relation = queue.profile().relation();
         preview.facts.push(("queue".to_owned(), format!("{name}  {}", clean(&relation))));
         for owner in session.untrusted_owners(Used::Written(&relation)).await? {
-            let what = format!("This can run code of {}, such as triggers,", clean(&owner));
-            preview.warnings.push(format!("{what} with the rights of your powerful role."));
+            let owner = clean(&owner);
+            preview
+                .warnings
+                .push(format!("Triggers or other code owned by {owner} may run with your rights."));
         }
         preview.sql = clean_block(queue.change_sql(action));
         let fencing = queue.profile().fencing;
@@ -148,7 +149,7 @@ async fn preview_matching(
     action: JobAction,
     only: &JobMatch,
 ) -> Result<(), Error> {
-    let (jobs, more) = queue.matching(session, action, only, MOST).await?;
+    let (jobs, more) = queue.matching(session, action, only, MAX_JOBS).await?;
     let what = match action {
         JobAction::Release if only.live => "lease",
         JobAction::Release => "expired lease",
@@ -157,7 +158,7 @@ async fn preview_matching(
         JobAction::RunNow => "scheduled job",
     };
     if jobs.is_empty() && more {
-        let searched = counted(MOST.unsigned_abs(), what);
+        let searched = counted(MAX_JOBS.unsigned_abs(), what);
         return Err(Error::NotApplicable(format!(
             "none of the first {searched} matches, and the others weren't searched; choose a type or an age"
         )));
@@ -173,7 +174,7 @@ async fn preview_matching(
     } else if more {
         preview.warnings.push(format!(
             "Only the first {} were searched. To reach the others, repeat this or choose a type.",
-            counted(MOST.unsigned_abs(), "job")
+            counted(MAX_JOBS.unsigned_abs(), "job")
         ));
     }
     if only.live && action == JobAction::Release {

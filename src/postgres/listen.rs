@@ -2,8 +2,8 @@
 //!
 //! After LISTEN, a later transaction checks that the backend is the same and that `pg_listening_channels()` has the
 //! channels: a transaction pooler accepts LISTEN, but never delivers anything. The same check runs as a heartbeat with a
-//! deadline, which finds dead connections that TCP keepalive misses. Wake-ups are only counted per channel, because the
-//! jobs themselves are in the table.
+//! deadline, which finds dead connections that TCP keepalive misses. pgwake keeps only the number of wake-ups and the
+//! due times they announce, because the jobs themselves are in the table.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::text::{channel_problem, clean, quote_ident};
 
 #[derive(Clone, Debug)]
 pub struct ListenConfig {
-    /// Connection to the queue. The session itself connects to [`Conninfo::for_listening`].
+    /// The queue's database. With `--listen`, the session uses another address: see [`Conninfo::for_listening`].
     pub conninfo: Conninfo,
     /// Exact channel names, 1 to 63 bytes each. If empty, no session is opened and jobs are found by polling only.
     pub channels: Vec<String>,
@@ -230,7 +230,7 @@ async fn open_session(
             timeout(SECOND_SESSION_LIMIT, Session::connect(&config.conninfo, Purpose::Command)).await
         && let Some(why) = describe_difference(&session, &other).await?
     {
-        return Ok(Opened::Deaf(format!("--listen leads to {why}")));
+        return Ok(Opened::Deaf(format!("--listen connects to {why}")));
     }
     if session.is_behind_pooler() {
         // probably a pooler in session mode: the backend is ours while the session lasts

@@ -53,7 +53,7 @@ pub struct Session {
     lock_timeouts: AtomicU32,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
     plans: Option<Mutex<HashMap<String, Statement>>>,
-    /// Tells the task that reads the socket when the session is dropped.
+    /// Stops the task that reads the socket when the session is dropped.
     _on_drop: oneshot::Sender<()>,
 }
 

@@ -101,7 +101,6 @@ impl ClaimRequest {
 pub struct JobFilter {
     /// Only these types; `None`: all.
     pub types: Option<Vec<String>>,
-    /// None of these types.
     pub except: Vec<String>,
     /// Only jobs whose payload is small enough to be sent with the claim.
     pub only_small: bool,
@@ -127,7 +126,7 @@ fn new_token() -> String {
 }
 
 /// A position in the due order, in seconds since 1970 by the server's clock. It's only a hint: a job with an earlier due time
-/// may be committed later, and then only a scan from [`Mark::HEAD`] finds it.
+/// may be committed later, and then only a claim that starts earlier finds it.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub struct Mark(pub f64);
 
@@ -178,8 +177,8 @@ pub enum NextDue {
 const STANDSTILL: Duration = Duration::from_secs(30);
 
 impl Queue {
-    /// Claims up to `request.limit` due jobs, or none if the server refuses. If the session is lost, the server may
-    /// have claimed jobs or may still do so: see [`Queue::undo_claim`].
+    /// Claims up to `request.limit` due jobs. If the session is lost, the server may have claimed jobs or may still
+    /// do so: see [`Queue::undo_claim`].
     pub async fn claim_with(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
         let skipped = self.inner.refused.ids();
         let skipped: Vec<&str> = skipped.iter().map(String::as_str).collect();

@@ -35,7 +35,6 @@ pub struct Changed {
     pub wakeups: u64,
 }
 
-/// Outcomes of retried jobs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outcomes {
     /// Jobs that failed again, including jobs now scheduled for another attempt.
@@ -45,7 +44,6 @@ pub struct Outcomes {
 }
 
 impl Queue {
-    /// The reason why an action isn't available, if any.
     pub fn action_refusal(&self, action: JobAction) -> Option<String> {
         if let Some(why) = self.why_read_only() {
             return Some(why);
@@ -54,7 +52,6 @@ impl Queue {
         Some(format!("cannot {}: {why}", action.word()))
     }
 
-    /// The effect of an action on a job, in a sentence or two.
     pub fn effect(&self, action: JobAction) -> String {
         self.inner.library.action(action).effect.clone().unwrap_or_default()
     }

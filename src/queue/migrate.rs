@@ -48,8 +48,7 @@ migrations! {
 
 const SCHEMA: &str = "create schema if not exists pgwake";
 
-/// Creates the table of applied migrations.
-const HISTORY: &str = "create table if not exists pgwake.schema_history (
+const CREATE_HISTORY: &str = "create table if not exists pgwake.schema_history (
     version int4 primary key, name varchar(255), applied_on varchar(255), checksum varchar(255))";
 
 /// Advisory lock that lets only one migration run at a time. An arbitrary constant.
@@ -101,7 +100,9 @@ pub fn migration_script() -> String {
     let each = MIGRATIONS.iter().zip(migrations());
     let all: String =
         each.map(|(m, (file, sql))| format!("-- {file}\n\n{sql}\n\n{};\n\n", m.record())).collect();
-    format!("set search_path = pg_catalog, pg_temp;\n{SCHEMA};\n{HISTORY};\n\n{all}reset search_path;\n")
+    format!(
+        "set search_path = pg_catalog, pg_temp;\n{SCHEMA};\n{CREATE_HISTORY};\n\n{all}reset search_path;\n"
+    )
 }
 
 /// Replaces non-ASCII characters. They occur only in SQL comments, but the server converts comments to the database's
@@ -174,7 +175,7 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
     if !exists.field::<bool>(0)? {
         session.batch(SCHEMA, DEADLINE).await?;
     }
-    session.batch(HISTORY, DEADLINE).await?;
+    session.batch(CREATE_HISTORY, DEADLINE).await?;
     // This also catches a schema that another role created since the first trust check.
     session.ensure_trusted(Used::Written("pgwake.schema_history")).await?;
     let at = schema_version(session).await?;

@@ -1,5 +1,5 @@
-//! Fast pass: reads all figures that change every second, with all statements in one round trip. A failed statement only
-//! makes its own figure unknown.
+//! Fast pass: reads all figures that change every second, in one round trip, or two if there are locks to explain.
+//! A failed statement only makes its own figure unknown.
 
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
@@ -36,15 +36,13 @@ pub(super) struct History {
     usage: VecDeque<(DateTime<Utc>, f64)>,
 }
 
-/// Period over which the growth of the notification queue is measured.
-const GROWTH_PERIOD: TimeDelta = TimeDelta::seconds(30);
+const USAGE_GROWTH_PERIOD: TimeDelta = TimeDelta::seconds(30);
 const IDLE_PERIOD: TimeDelta = TimeDelta::seconds(15);
 /// A worker that receives its wake-ups claims a job within this many seconds.
 const CLAIMED_WITHIN: f64 = 0.3;
 /// Limit for counts while dead rows slow down reading.
 const SLOW_CAP: i64 = 1_000;
-/// Maximum number of due jobs to check for row locks.
-const LOCK_CHECK_ROWS: i64 = 20;
+const MAX_LOCK_CHECKS: i64 = 20;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
@@ -92,14 +90,14 @@ async fn ask_queue(
     let claimable =
         async { if is_paused { Some(queue.claimable(session, sampling.cap).await) } else { None } };
     let locked =
-        async { if check_locks { Some(queue.locked_rows(session, LOCK_CHECK_ROWS).await) } else { None } };
+        async { if check_locks { Some(queue.locked_rows(session, MAX_LOCK_CHECKS).await) } else { None } };
     let workers = async {
         match queue.profile().library_name() {
             Some(library) => Err(Error::NotApplicable(format!("not reported by {library}"))),
             None => queue::workers(session, queue.name()).await,
         }
     };
-    // Keep the first two adjacent: a job added between them would count as done.
+    // Done jobs are arrivals minus the jobs that are left. Keep those two adjacent, or a new job would count as done.
     let (counts, arrived, oldest, next, leases, workers, locked, pauses, claimable) = join!(
         queue.counts(session, sampling.cap),
         queue.arrived(session),
@@ -185,7 +183,8 @@ async fn ask_locks(
     );
 }
 
-/// Samples all queues. Also returns whether the server is a standby. Fails only if the session is lost.
+/// Samples all queues. Also returns whether the server is a standby. Fails if the session is lost or the server's
+/// clock can't be read.
 pub(super) async fn run_pass(
     session: &Session,
     queues: &[Queue],
@@ -269,7 +268,7 @@ fn measure_growth(history: &mut History, usage: &Reading<f64>, now: DateTime<Utc
         Some(usage) => usages.push_back((now, *usage)),
         None => usages.clear(),
     }
-    while usages.front().is_some_and(|(at, _)| now - *at > GROWTH_PERIOD) {
+    while usages.front().is_some_and(|(at, _)| now - *at > USAGE_GROWTH_PERIOD) {
         usages.pop_front();
     }
     let growth = |from: usize, to: usize| {
@@ -410,7 +409,7 @@ fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock:
     };
     let left = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
     let arrived = match arrived {
-        // a standby sees the sequence in steps of 32
+        // Arrivals come from the id's sequence, which a standby sees only in steps of 32.
         Ok(_) if clock.in_recovery => Err(standby::only_primary_knows()),
         Ok(value) => Ok(value),
         Err(e) => Err(e.trouble()),

@@ -13,7 +13,6 @@ use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::{self, StepReader};
 
 const EVERY: Duration = Duration::from_millis(250);
-/// Pause after an error.
 const TRY_AGAIN: Duration = Duration::from_secs(5);
 
 /// Emits the steps of all workers while `on` is true. Workers only report steps while they are being watched.

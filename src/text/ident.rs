@@ -39,7 +39,6 @@ pub fn channel_problem(name: &str) -> Option<String> {
     }
 }
 
-/// Quotes a value for a connection string, if needed.
 pub fn quote_conninfo(value: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-.".contains(c);
     if !value.is_empty() && value.chars().all(is_plain) {
@@ -48,7 +47,6 @@ pub fn quote_conninfo(value: &str) -> String {
     format!("'{}'", value.replace('\\', "\\\\").replace('\'', "\\'"))
 }
 
-/// Quotes a value for a shell, if needed.
 pub fn quote_shell(value: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-.,:=@%+".contains(c);
     if !value.is_empty() && value.chars().all(is_plain) {

@@ -36,7 +36,6 @@ pub fn fit_middle(text: &str, cells: usize) -> String {
     pad(&format!("{head}…{tail}"), cells)
 }
 
-/// Right-aligns text in `cells`.
 pub fn pad_left(text: &str, cells: usize) -> String {
     format!("{}{text}", " ".repeat(cells.saturating_sub(width(text))))
 }

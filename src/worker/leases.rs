@@ -141,7 +141,6 @@ impl Run {
         self.served.iter().any(|s| !s.claims.is_empty() || s.undoing > 0)
     }
 
-    /// Undoes all claims that are in flight.
     pub(super) fn undo_claims(&mut self) {
         let open: Vec<_> = self.served.iter_mut().flat_map(|s| std::mem::take(&mut s.claims)).collect();
         for sent in open {

@@ -287,7 +287,6 @@ impl Run {
         *self.stop.borrow() || self.stop.has_changed().is_err()
     }
 
-    /// Sleeps until something happens.
     async fn wait(&mut self) {
         let until = self.next_deadline();
         tokio::select! {

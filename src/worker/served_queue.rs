@@ -63,7 +63,6 @@ pub(super) struct ServedQueue {
     pub unknown_types: Vec<(String, Instant)>,
     /// Job types that a user has paused. An empty string means the whole queue.
     pub paused: Vec<String>,
-    /// A next-due check is in flight.
     pub checking_next_due: bool,
     /// The last claim failed.
     pub is_failing: bool,
@@ -173,7 +172,7 @@ impl ServedQueue {
     }
 
     /// Whether another claim may be sent now. Concurrent claims only pay off if the last claim was full. They also need
-    /// a token column: without it, the jobs of a lost claim can't be told apart from the jobs of another claim.
+    /// a token column: without it, the jobs of a lost claim look like the jobs of another claim.
     pub(super) fn can_send_claim(&self) -> bool {
         let Some(scan) = self.scan.filter(|_| !self.checking_next_due) else { return false };
         let has_tokens = self.queue.profile().columns.lease_token.is_some();
@@ -186,8 +185,8 @@ impl ServedQueue {
         self.scan.is_some_and(|scan| scan.again) || self.lookbacks.next_at().is_some_and(|at| at <= now)
     }
 
-    /// Drains the announced due times and returns those below the mark (late commits), with the earliest as the start
-    /// position. The caller sends a claim for just these due times, and a normal claim follows.
+    /// Empties `announced`. If some due times are below the mark (late commits), returns the earliest and all of them.
+    /// The caller sends a claim for just these due times, and a normal claim follows.
     pub(super) fn take_late(&mut self) -> Option<(Mark, Vec<f64>)> {
         let late: Vec<f64> = self.announced.drain(..).filter(|due| Mark(*due) < self.mark).collect();
         let first = late.iter().copied().reduce(f64::min)?;
@@ -219,9 +218,9 @@ impl ServedQueue {
         }
     }
 
-    /// Returns where the next-due check starts, and whether it ignores lease expiries. An old snapshot makes it slow to
-    /// search from the head or for expiring leases. In that case the check starts at the mark and includes leases only
-    /// once per `LEASES_EVERY`, unless the scan is thorough.
+    /// Returns where the next-due check starts, and whether it ignores lease expiries. Normally it starts where
+    /// the claim did and includes them. If an old snapshot makes the head slow and the scan isn't thorough, it starts at
+    /// the mark and includes them at most once per `LEASES_EVERY`.
     pub(super) fn plan_next_due_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
         let is_fast = !self.lookbacks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
@@ -280,7 +279,7 @@ impl ServedQueue {
         ended
     }
 
-    /// Whether to claim once more before assuming that other workers hold the due jobs.
+    /// Requests a lookback. Returns `true` once per scan: claim again before assuming that others hold the due jobs.
     pub(super) fn take_empty_claim_retry(&mut self) -> bool {
         self.lookbacks.request(Instant::now(), !self.lookbacks.is_head_slow());
         self.scan.as_mut().is_some_and(|scan| !std::mem::replace(&mut scan.retried_empty_claim, true))

@@ -108,7 +108,7 @@ async fn a_head_that_is_too_large_is_431_and_one_that_is_no_http_is_no_page() {
 #[tokio::test]
 async fn a_head_that_does_not_end_is_cut_off_even_if_it_trickles() {
     let within = Duration::from_millis(400);
-    let served = served(Limits { head_within: within, ..Limits::default() }).await;
+    let served = served(Limits { head_timeout: within, ..Limits::default() }).await;
     let began = Instant::now();
     let mut silent = served.connect().await;
     let mut trickles = served.connect().await;
@@ -158,7 +158,7 @@ async fn of_too_many_connections_the_oldest_goes_and_the_newest_is_answered() {
     assert!(served.ask(GET).await.ends_with("small"));
     assert_eq!(rest(&mut idle[0]).await, "");
     assert!(
-        began.elapsed() < Limits::default().head_within,
+        began.elapsed() < Limits::default().head_timeout,
         "{:?}: its time was not yet over",
         began.elapsed()
     );
@@ -176,6 +176,6 @@ async fn once_told_to_stop_it_ends_and_closes_what_is_open() {
     served.stop.send(true).unwrap();
     timeout(DEADLINE, served.task).await.expect("it ends").unwrap();
     assert_eq!(rest(&mut idle).await, "");
-    assert!(began.elapsed() < Limits::default().head_within, "{:?}", began.elapsed());
+    assert!(began.elapsed() < Limits::default().head_timeout, "{:?}", began.elapsed());
     assert!(TcpStream::connect(served.at).await.is_err());
 }

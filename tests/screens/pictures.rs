@@ -223,8 +223,8 @@ fn operations() {
     send(&mut app, END as f64, Event::Action(ActionEvent::Progress(100)));
     picture("operation_running", &app, "", (80, 24), &dark());
     let mut app = busy();
-    let typing = Some(("the job id", "4741"));
-    ask(&mut app, "3Gr", "job 4741 of type mail.send, running, attempts 1 of 5", typing, 1);
+    let typing = Some(("the job id", "4720"));
+    ask(&mut app, "3Gr", "job 4720 of type mail.send, running, attempts 2 of 5", typing, 1);
     for size in [(60, 18), (80, 24), (120, 36)] {
         picture("operation_live_lease", &app, "47", size, &dark());
     }

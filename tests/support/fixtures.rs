@@ -85,7 +85,7 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
     if let Some((what, text)) = typing {
         preview.typed_confirmation = Some((what.into(), text.into()));
         preview.warnings.push(
-            "This lease hasn't expired: mail-worker-7 may be running the job right now, and then it runs twice."
+            "This lease hasn't expired: mail-worker-3 may be running the job right now, and then it runs twice."
                 .into(),
         );
     }

@@ -143,7 +143,7 @@ async fn an_action_says_whose_code_it_can_run() {
         codes: &[0],
     };
     let ran = run_on(db.conninfo(), &preview, &[]);
-    assert!(ran.code == 0 && ran.out.contains("This can run code of mallory"), "{ran:?}");
+    assert!(ran.code == 0 && ran.out.contains("code owned by mallory may run with your rights"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -17,7 +17,6 @@ use crate::{config, worker};
 /// Longer than any drill, so that fallback scans can't help the worker.
 const NO_FALLBACK: Duration = Duration::from_secs(600);
 
-/// Settings of the worker under test.
 pub(super) fn settings() -> config::WorkerSettings {
     config::WorkerSettings {
         lease: Duration::from_secs(30),

@@ -37,7 +37,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let is_skipped = is_done && !is_running && next * SKIPPED < oldest(first);
     let reason = match (workers.is_empty(), is_claimed) {
         (false, false) => "no worker claims this type",
-        _ if is_skipped => "others are done",
+        _ if is_skipped => "other types get done",
         _ => return Judged::good("none"),
     };
     let waited = age(oldest(first));

@@ -86,7 +86,6 @@ fn is_secret(name: &str) -> bool {
     matches!(name, "password" | "sslpassword")
 }
 
-/// Placeholder for a password.
 pub(super) const NOT_SHOWN: &str = "(not shown)";
 
 /// Makes a role or database name safe to show. `me/secret`, the login syntax of some other databases, becomes `me/…`.

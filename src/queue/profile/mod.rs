@@ -22,7 +22,6 @@ pub use library::{ActionSql, JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub use parse::ProfileError;
 pub(in crate::queue) use template::JOB_ID;
 
-/// The event at which an attempt is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AttemptsCount {

@@ -31,7 +31,6 @@ const TOOK: &str = "select date_part('epoch', clock_timestamp() - statement_time
 
 const LEASE_END: &str = "now() + make_interval(secs => $3)";
 
-/// Parameters of [`Builder::due_rows`].
 pub(super) struct Params {
     pub limit: &'static str,
     /// Skip jobs that were due before this time, in seconds since 1970.

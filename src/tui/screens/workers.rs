@@ -93,7 +93,6 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
     cells
 }
 
-/// Cells for the figures that the worker itself reports.
 fn report_cells(ui: Ui<'_>, r: &WorkerRow, w: &[usize], role: Role) -> [Vec<Piece>; 8] {
     let limits = &ui.app.setup().thresholds;
     let success = r.counters.claim_success();

@@ -39,7 +39,6 @@ struct Ink {
 /// SVG fragments, grouped by ink and brush.
 type Layers = BTreeMap<(Ink, Brush), String>;
 
-/// The screen of `app` at `now` in a terminal of `size`.
 pub fn screen(app: &mut App, size: (u16, u16), now: Now, theme: &Theme) -> Buffer {
     update(app, Msg::Resize(size.0, size.1), now);
     let Ok(mut terminal) = Terminal::new(TestBackend::new(size.0, size.1));

@@ -31,7 +31,6 @@ impl Entry {
 }
 
 impl Palette {
-    /// A palette with only the queues, to pick one.
     pub(super) fn of_queues(app: &App) -> Self {
         let entries = queue_entries(app);
         let at = app.current.min(entries.len().saturating_sub(1));

@@ -151,7 +151,6 @@ impl App {
         self.table(List::Sessions).order.iter().filter_map(|i| self.sessions.get(*i)).collect()
     }
 
-    /// Finds the row that is selected in `list` among `rows`.
     pub(super) fn selected<'a, R: Row>(
         &self,
         list: List,

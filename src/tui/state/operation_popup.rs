@@ -126,7 +126,6 @@ impl Popup {
         Outcome::Stay
     }
 
-    /// Handles the server's response.
     pub(super) fn answer(&mut self, event: &ActionEvent) {
         match (event, &mut self.phase) {
             (ActionEvent::Preview(preview), Phase::Loading) if preview.operation == self.operation => {

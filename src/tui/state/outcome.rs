@@ -10,7 +10,6 @@ pub enum Item {
     /// Runbook of an alert, by its index.
     Runbook(usize),
     Queue(usize),
-    /// The leases of a worker.
     LeasesOf(String),
     Job(String),
 }

@@ -6,7 +6,7 @@
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RowKey {
     pub id: String,
-    /// Tells rows with the same id apart: the token of a lease, or the kind of a blocker without a session.
+    /// Distinguishes rows with the same id: the token of a lease, or the kind of a blocker without a session.
     pub token: String,
 }
 

@@ -8,11 +8,10 @@ use super::{App, Screen};
 use crate::model::{Moments, Now, ScanReason, Step, TimedStep, Wake, Who};
 use crate::text::{count, counted};
 
-/// Number of steps kept per worker.
-const KEEP: usize = 1000;
+const STEPS_PER_WORKER: usize = 1000;
 const MOST_LANES: usize = 100;
 const KEEP_VALUES: usize = 500;
-/// Workers that hear a wake-up at about the same time share one line.
+/// Steps this close belong together. For example, workers that hear the same wake-up share one line.
 const TOGETHER: TimeDelta = TimeDelta::milliseconds(400);
 
 /// The screen shows steps with this delay, because worker reports take up to a second to arrive. That way it never has
@@ -101,7 +100,7 @@ impl Steps {
         }
         let lane = self.lanes.entry(new.who).or_default();
         lane.extend(new.moments);
-        lane.drain(..lane.len().saturating_sub(KEEP));
+        lane.drain(..lane.len().saturating_sub(STEPS_PER_WORKER));
         if self.lanes.len() > MOST_LANES {
             let quiet = self.lanes.iter().min_by_key(|(_, lane)| lane.back().map(|m| m.at));
             let quiet = quiet.map(|(who, _)| who.clone());
@@ -216,7 +215,6 @@ impl Steps {
         to_lines(steps)
     }
 
-    /// Everything that happened between two moments.
     pub fn story(&self, from: DateTime<Utc>, to: DateTime<Utc>) -> Vec<Line> {
         to_lines(self.between(from, to).filter(|(who, _)| **who != Who::Dashboard))
     }
