@@ -235,7 +235,7 @@ pub(super) async fn run_pass(
         .map(|(i, (queue, answers))| {
             let history = histories.entry(queue.name().to_owned()).or_default();
             move_mark(queue, history, &answers, clock.now, probe_timeout);
-            let mut sample = build_sample(queue, history, answers, (&server, i), clock);
+            let mut sample = build_sample(queue, history, answers, &server, i);
             sample.pass = number;
             sample.cost = cost;
             history.last = Some(sample.clone());
@@ -303,10 +303,10 @@ fn measure_idle_waits(history: &mut History, sample: &Sample) -> Reading<f64> {
 fn collect_evidence(
     history: &mut History,
     locked: Option<Result<LockedRows, Error>>,
-    (server, queue_index): (&ServerAnswers, usize),
-    clock: Clock,
+    server: &ServerAnswers,
+    queue_index: usize,
 ) -> Evidence {
-    let now = clock.now;
+    let Clock { now, behind, in_recovery, .. } = server.clock;
     Evidence {
         table_locks: server.tables.map(|all| all[queue_index].clone()),
         row_security: server.row_security.map(|all| all[queue_index]),
@@ -330,9 +330,9 @@ fn collect_evidence(
                 history.low_mark.old_snapshot()
             }),
         },
-        behind: match clock.behind {
+        behind: match behind {
             Some(seconds) => Reading::exact(seconds, now),
-            None if clock.in_recovery => {
+            None if in_recovery => {
                 Reading::unknown(Trouble::NotApplicable("nothing replayed yet".to_owned()))
             }
             None => Reading::unknown(Trouble::NotApplicable("not a standby".to_owned())),
@@ -411,8 +411,7 @@ fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock:
     let arrived = match arrived {
         // Arrivals come from the id's sequence, which a standby sees only in steps of 32.
         Ok(_) if clock.in_recovery => Err(standby::only_primary_knows()),
-        Ok(value) => Ok(value),
-        Err(e) => Err(e.trouble()),
+        other => other.map_err(|e| e.trouble()),
     };
     JobCounts { at: clock.now, arrived, left: left.into_iter().map(exact).sum() }
 }
@@ -421,12 +420,12 @@ fn build_sample(
     queue: &Queue,
     history: &mut History,
     answers: QueueAnswers,
-    (server, queue_index): (&ServerAnswers, usize),
-    clock: Clock,
+    server: &ServerAnswers,
+    queue_index: usize,
 ) -> Sample {
-    let now = clock.now;
+    let (clock, now) = (server.clock, server.clock.now);
     let last = history.last.take().unwrap_or_else(|| Sample::empty(queue.name(), now));
-    let evidence = collect_evidence(history, answers.locked, (server, queue_index), clock);
+    let evidence = collect_evidence(history, answers.locked, server, queue_index);
     let mut counts = read_counts(queue, &answers.counts, &evidence.row_security, &last.counts, now);
     // the workers' sessions are on the primary
     let backends = server.backends.value().map(Vec::as_slice).filter(|_| !clock.in_recovery);

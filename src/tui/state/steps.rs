@@ -285,11 +285,8 @@ impl Group<'_> {
         self.last = moment.at;
         match (&mut self.step, &moment.step) {
             (Step::Heard(n), Step::Heard(more)) => *n = (*n).max(*more),
-            (Step::Claimed { jobs, .. } | Step::Finished { jobs, .. }, step) => {
-                if let Step::Claimed { jobs: more, .. } | Step::Finished { jobs: more, .. } = step {
-                    *jobs += more;
-                }
-            }
+            (Step::Claimed { jobs, .. }, Step::Claimed { jobs: more, .. })
+            | (Step::Finished { jobs, .. }, Step::Finished { jobs: more, .. }) => *jobs += more,
             _ => {}
         }
     }
