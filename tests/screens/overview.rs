@@ -86,7 +86,7 @@ fn a_vital_sign_beyond_its_limit_has_no_tick_even_if_nothing_suffers() {
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
     assert!(shown[2].starts_with(" ✔ healthy"), "{}", shown[2]);
-    assert!(shown[3].contains("▲ claim success 58.9% ≥ 90%"), "{}", shown[3]);
+    assert!(shown[3].contains("▲ claim success 58.9% < 90%"), "{}", shown[3]);
     assert!(shown[3].contains("✔ oldest ready none ≤ 60s"), "{}", shown[3]);
 }
 

@@ -36,7 +36,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     paint::draw_line(buf, area.x, area.y, area.width, &pieces);
 }
 
-/// ` ✔ oldest ready none ≤ 60s  `.
+/// ` ✔ oldest ready none ≤ 60s  `, or ` ▲ oldest ready 1m40s > 60s  `.
 fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: usize) -> Vec<Piece> {
     let reading = ui.app.sample().map_or_else(Reading::default, |s| (figure.read)(s));
     let value = format_reading(ui, &reading, |v| match v {
@@ -46,7 +46,9 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
     });
     let role = if level > Level::Unknown { Role::for_level(level) } else { value.role };
     let range = limit(figure, &ui.app.setup().thresholds);
-    let (sign, bound) = if range.end.is_finite() { ("≤", range.end) } else { ("≥", range.start) };
+    let (signs, bound) =
+        if range.end.is_finite() { (["≤", ">"], range.end) } else { (["≥", "<"], range.start) };
+    let sign = signs[usize::from(matches!(reading.value(), Some(Some(value)) if range.alerts(*value)))];
     let limit = match figure.unit {
         _ if !has_limit => String::new(),
         Unit::Percent => format!("{sign} {bound:.0}% "),
