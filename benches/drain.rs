@@ -1,14 +1,15 @@
-//! The drain worker against the server's own speed: `cargo bench --bench drain [-- PART…]`.
+//! Compares the worker with the server's own speed: `cargo bench --bench drain [-- PART…]`.
 //!
-//! Parts: `rates`, `wake`, `snapshot`, `due`, `idle`, `memory`; without one, all. `quick` makes everything
-//! smaller; a number with `rates` means only this batch. Compared runs take turns on one throwaway server, and medians are printed:
+//! The parts are `rates`, `wake`, `snapshot`, `due`, `idle` and `memory`. All of them run by default. `quick` makes
+//! everything smaller, and a number limits `rates` to that batch size. Runs that are compared take turns on one
+//! throwaway server, and their medians are printed.
 //!
-//! * rates: jobs per second with no-op handlers, for batches and sessions, against pgbench running the
-//!   very same claim and finish statements, prepared, with the same plans and as many clients;
-//! * wake: from the return of the commit to the start of the handler, against a bare NOTIFY;
-//! * snapshot: claims while an old snapshot is held and a million jobs pass;
-//! * due: statements for jobs that become due one after the other;
-//! * memory and idle: what the process takes.
+//! * rates: jobs per second with no-op handlers, by batch size and number of sessions. The baseline is pgbench running
+//!   the same prepared claim and finish statements, with the same plans and number of clients.
+//! * wake: the time from the commit's return to the handler's start, compared with a bare NOTIFY.
+//! * snapshot: claim times while a million jobs pass under an old snapshot.
+//! * due: the number of statements for jobs that become due one after another.
+//! * memory and idle: the memory and CPU use of the worker process.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -106,7 +107,7 @@ struct Bench {
     quick: bool,
 }
 
-/// A handler that says when it began.
+/// A handler that reports when it started.
 struct Tell(mpsc::Sender<(String, Instant)>);
 
 impl Handler for Tell {
@@ -116,7 +117,7 @@ impl Handler for Tell {
     }
 }
 
-/// A worker on a thread of its own, as in a process of its own.
+/// A worker on its own thread and runtime, which stand in for a separate process.
 struct Running {
     stop: Stop,
     claims: Arc<Mutex<Vec<(Instant, f64, u64)>>>,
@@ -176,7 +177,7 @@ impl Bench {
         }
     }
 
-    /// So many jobs that are due, three milliseconds apart, and nothing else.
+    /// Replaces all jobs with `jobs` due jobs, whose due times are 3 ms apart.
     async fn fill(&self, jobs: usize) {
         self.db
             .batch_execute(&format!(
@@ -202,7 +203,7 @@ impl Bench {
         }
     }
 
-    /// Jobs per second from the first claim sent to the last end recorded.
+    /// Drains the queue. Returns jobs per second, from sending the first claim to recording the last result.
     async fn drain(&self, jobs: usize, settings: config::WorkerSettings) -> f64 {
         self.fill(jobs).await;
         let running = Running::start(self.setup(settings, true), Practice::Noop);
@@ -214,7 +215,8 @@ impl Bench {
         jobs as f64 / (end.duration_since(first).as_secs_f64() + ms / 1000.0)
     }
 
-    /// pgbench with the queue's own statements; `finish` is one of the two that the worker sends first.
+    /// The baseline: jobs per second of pgbench running the queue's own statements. `finish` names the statement that
+    /// finishes jobs, `done_at_once` or `remove_at_once`.
     async fn floor(
         &self,
         pgbench: &std::path::Path,
@@ -327,7 +329,7 @@ impl Bench {
             let mut waits = Vec::new();
             let enqueue = self.db.prepare("select pgwake.enqueue('t')").await.unwrap();
             for _ in 0..if eager { n } else { n / 2 } {
-                // A quiet spell longer than the debounce.
+                // Stay quiet for longer than the debounce interval.
                 tokio::time::sleep(Duration::from_millis(260)).await;
                 self.db.query_one(&enqueue, &[]).await.unwrap();
                 let committed = Instant::now();
@@ -339,7 +341,7 @@ impl Bench {
         }
     }
 
-    /// LISTEN in this program and NOTIFY from another session of it.
+    /// Measures the latency of a bare NOTIFY between two sessions of this program, in milliseconds.
     async fn bare(&self, n: usize) -> Vec<f64> {
         let (tell, told) = mpsc::channel();
         let text = self.text.clone();
@@ -376,8 +378,8 @@ impl Bench {
         waits
     }
 
-    /// Claims of ten on fresh jobs in turn: from the head, from the mark, and from the mark without expired leases. Then the time to
-    /// find out when the next job is due.
+    /// Times three kinds of claim in turn, each for ten fresh jobs: from the head, from the mark, and from the mark
+    /// without expired leases. Also times the query for when the next job is due, with and without leases.
     async fn claims(&self, session: &Session, mark: Mark, times: usize) -> ([Vec<f64>; 5], Mark) {
         let (mut all, mut last) = ([const { Vec::new() }; 5], mark);
         for i in 0..times * 3 {
@@ -451,7 +453,8 @@ impl Bench {
             "  the worker's own claims of 100, last tenth of the way   {}",
             three(of[of.len() - tenth..].to_vec())
         );
-        // The worst time for claims: when the leases of the first jobs would have expired. Their dead entries come next then.
+        // Claims are slowest when the first jobs' leases would have expired: then their dead index entries are in the
+        // way.
         let worst = settings.lease + Duration::from_secs(5);
         tokio::time::sleep(worst.saturating_sub(began.elapsed())).await;
         let (all, mark) = self.claims(&session, mark, times).await;
@@ -495,7 +498,7 @@ impl Bench {
         println!("\nmemory: {most:.1} MiB at the most, 100 concurrent no-op jobs, {jobs} jobs");
     }
 
-    /// 500 jobs, 10 ms apart.
+    /// Counts the worker's statements for 500 jobs that become due 10 ms apart.
     async fn due(&self) {
         self.fill(0).await;
         let add = "insert into pgwake.jobs (job_type, run_at)
@@ -508,7 +511,7 @@ impl Bench {
         while self.text(rest).await != "0" {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
-        // The worker quotes names, this program doesn't.
+        // Only the worker quotes the table's name, so this leaves out the benchmark's own statements.
         let calls = "select sum(calls) from pg_stat_statements where query like '%\"jobs\"%'";
         let late = "select round(1000 * extract(epoch from max(finished_at - run_at))) from pgwake.jobs";
         println!(
@@ -559,8 +562,8 @@ fn status(pid: u32, name: &str) -> f64 {
     line.split_whitespace().nth(1).and_then(|kb| kb.parse::<f64>().ok()).unwrap_or(0.0) / 1024.0
 }
 
-/// Processor time of all threads that live, in seconds: the first figure of each, in nanoseconds. Ticks of
-/// 10 ms would show next to nothing as nothing. Manual: proc(5); kernel documentation, sched-stats.
+/// CPU time of all live threads, in seconds. Reads the nanoseconds in the first field of `schedstat`, because 10 ms
+/// clock ticks would round an idle worker down to zero. Manual: proc(5); kernel documentation, sched-stats.
 fn status_cpu(pid: u32) -> f64 {
     let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).unwrap();
     let spent = |task: std::fs::DirEntry| {

@@ -1,10 +1,12 @@
 //! What a wake-up costs the producer: `cargo bench --bench producers [-- quick]`.
 //!
-//! Commits a second of 1, 8 and 32 producers that each commit one job a transaction, driven by pgbench on a
-//! throwaway server that is durable (fsync on): a plain INSERT, `pgwake.enqueue` (one NOTIFY a commit), and
-//! `pgwake.enqueue_debounced`; without and with a worker that drains them. All commits that notified stand in one
-//! queue (a lock of the whole server, held until the commit record is flushed), so that their flushes cannot be
-//! grouped. Then jobs a second of one producer that adds them in batches. The ways take turns, and medians are printed.
+//! Measures commits per second for 1, 8 and 32 producers that add one job per transaction. pgbench drives them on a
+//! throwaway server with fsync on, both with and without a worker that drains the queue. It compares a plain INSERT,
+//! `pgwake.enqueue` (one NOTIFY per commit) and `pgwake.enqueue_debounced`. A commit that notifies holds a server-wide
+//! lock until its commit record is flushed, so such commits can't share a flush.
+//!
+//! Then it measures jobs per second for one producer that adds batches. The methods take turns, and medians are
+//! printed.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -18,7 +20,7 @@ use pgwake::queue::profile::Profile;
 use pgwake::queue::{NewJob, Queue};
 use tokio_postgres::{Client, NoTls};
 
-/// Name, and what one transaction does.
+/// The ways to add a job: a name, and the SQL of one transaction.
 const WAYS: [(&str, &str); 3] = [
     ("insert", "insert into pgwake.jobs (job_type, payload) values ('t', '{}');"),
     ("enqueue", "select pgwake.enqueue('t', '{}');"),
@@ -69,7 +71,7 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// A worker in a process of its own, with its usual debounce; asked to leave when dropped.
+/// A worker process with the default debounce. Dropping it stops it gracefully.
 struct Worker(Child);
 
 impl Drop for Worker {
@@ -147,7 +149,7 @@ impl Bench {
         rate
     }
 
-    /// Jobs a second of one session that adds so many a transaction.
+    /// Prints jobs per second for one session that adds a batch per transaction.
     async fn batches(&self) {
         println!("\njobs a second, one producer, one wake-up a batch");
         println!(" batch | enqueue_many  Queue::enqueue (as pgwake enqueue -)");
@@ -199,7 +201,7 @@ fn run_pgbench(pgbench: &Path, script: &Path, text: &str, producers: usize, seco
     tps.split(' ').next().unwrap().parse().unwrap()
 }
 
-/// A listener on the work channel, on a thread of its own, that counts what it hears.
+/// Counts the wake-ups on the work channel, in its own thread.
 struct Ears {
     heard: std::sync::Arc<std::sync::atomic::AtomicU64>,
     leave: tokio::sync::oneshot::Sender<()>,

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Every figure of benches/RESULTS.md, on throwaway servers: run.sh [quick] [PART…]
-# Parts: figures (the dashboard), drain (the worker), producers, peers (other queues; installs them from their
-# registries below target/peers). Without one, all. `quick` is smaller where a part knows how.
+# Measures every figure in benches/RESULTS.md on throwaway servers: run.sh [quick] [PART…]
+# Parts: figures (the dashboard), drain (the worker), producers, peers (other queues, installed from their
+# registries into target/peers). All parts run by default. `quick` shortens every part except figures.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -1,4 +1,4 @@
-//! Building a frame of 200×60 over 10,000 leases, on every screen.
+//! The time to build a 200×60 frame with 10,000 leases, for every screen.
 
 use std::time::Instant;
 
@@ -12,7 +12,7 @@ use ratatui::backend::TestBackend;
 use crate::fixtures::{self, END, end};
 use crate::{ms, quantile};
 
-/// Frames whose median and 99th percentile are given.
+/// The number of frames to time for each screen.
 const FRAMES: usize = 2_000;
 
 pub fn all() {
@@ -54,7 +54,7 @@ pub fn all() {
         let mut times = Vec::with_capacity(FRAMES);
         for _ in 0..FRAMES {
             let mut took = None;
-            // from the empty buffer to the filled one; what the terminal is sent is not part of it
+            // Time only the filling of the buffer, not the output to the terminal.
             terminal
                 .draw(|frame| {
                     let began = Instant::now();

@@ -1,9 +1,8 @@
 //! Memory and CPU after an hour.
 //!
-//! A process of its own takes in an hour of events, second by second of simulated time, by the same
-//! `app::update` and draws every second by the same `ui::draw` and terminal backend as the program does,
-//! at 120×36. It holds nothing else, so what it grows by is what an hour adds to the dashboard; the idle
-//! dashboard is measured in `server`, with its sessions.
+//! A child process handles an hour of simulated events, one second at a time. It uses the same `update`, `draw` and
+//! terminal backend as the dashboard, and draws a 120×36 frame for each second. It holds nothing else, so its growth is
+//! what an hour adds to the dashboard. `server` measures the idle dashboard, including its sessions.
 
 use std::io::{BufWriter, sink};
 use std::process::Command;
@@ -22,19 +21,19 @@ use crate::fixtures::{self, now_at};
 use crate::memory;
 use crate::terminal::Running;
 
-/// Says which hour the child takes in.
+/// Environment variable with the load that the child process simulates.
 pub const CHILD: &str = "PGWAKE_BENCH_HOUR";
 
 const HOUR: u64 = 3_600;
 
-/// Simulated hours, from nothing to more than anybody has.
+/// The simulated loads, from idle to heavier than any real system.
 const LOADS: [(&str, &str); 3] = [
     ("idle", "two empty queues"),
     ("busy", "two queues, 40 leases that come and go, 12 workers, 40 wake-ups/s, a loss every 10 min"),
     ("maximal", "10,000 leases that come and go, 500 workers, 200 sessions, 400 wake-ups/s"),
 ];
 
-/// What a second of the hour brings.
+/// The events of second `t` of the hour.
 fn second(load: &str, t: u64) -> Vec<Event> {
     let mut out = Vec::new();
     let mut outbox = fixtures::quiet(t);
@@ -49,7 +48,7 @@ fn second(load: &str, t: u64) -> Vec<Event> {
         _ => (10_000, 500, 200, 400),
     };
     let mut s = fixtures::flowing(t, 40.0 + (t % 11) as f64, 41.0 + (t % 7) as f64, t * 7 % 900);
-    // a tenth of them is new each second
+    // A tenth of the leases are new each second.
     let held = (0..leases).map(|i| {
         let id = (t * leases / 10 + i) * 10_007;
         fixtures::lease(t, id, &format!("mail-worker-{}", i % workers), i as i64 * 10 / leases as i64, 60)
@@ -114,13 +113,13 @@ impl<B: Backend<Error = std::io::Error>> Screen<B> {
     }
 }
 
-/// Processor time of this thread, seconds; the child has no other. Manual: proc(5), schedstat.
+/// CPU time of this thread, in seconds. The child has no other threads. Manual: proc(5), schedstat.
 fn ran() -> f64 {
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     stat.split_whitespace().next().and_then(|ns| ns.parse::<f64>().ok()).unwrap_or(0.0) / 1e9
 }
 
-/// The process that takes an hour in.
+/// The child process, which simulates one hour.
 pub fn child(load: &str) {
     let viewport = Viewport::Fixed(Rect::new(0, 0, 120, 36));
     let backend = CrosstermBackend::new(BufWriter::with_capacity(64 * 1024, sink()));
@@ -130,7 +129,7 @@ pub fn child(load: &str) {
     update(&mut app, Msg::Resize(120, 36), now_at(0.3));
     let (mut first, mut began, mut making) = (0.0, 0.0, 0.0);
     for t in 1..=HOUR {
-        // making the events is not the dashboard's work
+        // Generating the events isn't the dashboard's work, so its time is subtracted.
         let before = ran();
         let events = second(load, t);
         making += ran() - before;
@@ -170,7 +169,7 @@ pub fn all() {
     }
 }
 
-/// The real program on a recording of the hour.
+/// Measures `pgwake replay` on a recording of the hour.
 fn replayed(load: &str) {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut writer = Writer::new(BufWriter::new(file.reopen().unwrap()), &fixtures::setup()).unwrap();

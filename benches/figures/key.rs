@@ -1,4 +1,4 @@
-//! From a key to the frame that shows what it did, while the server answers and while every query hangs.
+//! The time from a key press to the frame that shows its effect, with a responsive server and while every query hangs.
 
 use std::process::Command;
 use std::time::Duration;
@@ -12,7 +12,7 @@ const ROUNDS: usize = 8;
 
 type Wanted = fn(&str) -> bool;
 
-/// A key, and what only the frame after it shows.
+/// Each key, a description of its effect, and a test that passes only once the screen shows that effect.
 const KEYS: [(&str, &str, Wanted); 15] = [
     ("3", "the leases", |t| t.contains("attempts")),
     ("G", "the last lease", |t| selected(t) > 1),
@@ -31,7 +31,7 @@ const KEYS: [(&str, &str, Wanted); 15] = [
     ("1", "the overview", |t| t.contains("Waiting jobs")),
 ];
 
-/// The row of the list that is selected.
+/// The index of the selected row.
 fn selected(text: &str) -> usize {
     let rows = text.lines().skip_while(|l| !l.contains("attempts")).skip(1);
     rows.take_while(|l| l.contains("worker-")).position(|l| l.contains('▶')).unwrap_or(0)
@@ -43,7 +43,7 @@ fn press_all(run: &mut Running) -> Vec<Duration> {
         for (key, what, wanted) in KEYS {
             assert!(!wanted(&run.text()), "{what} is there before its key:\n{}", run.text());
             times.push(run.press(key, what, wanted));
-            // not on the heels of the frame before, and not in step with the clock either
+            // Leave a gap after the previous frame, and vary it so that keys don't sync with the redraw timer.
             std::thread::sleep(Duration::from_millis(60 + fastrand::u64(0..60)));
         }
     }
@@ -77,7 +77,7 @@ pub async fn all(conninfo: &str, db: &tokio_postgres::Client) {
     run.wait("a live screen", |t| t.contains("worker-6") && t.contains("● listening"));
     say("while the server answers", press_all(&mut run));
     let pids = backends(db).await;
-    // every query that is under way or comes now hangs, on every session
+    // Freeze all of the dashboard's backends, so that running and new queries hang.
     signal("-STOP", &pids);
     run.wait("old numbers", |t| t.contains("stale") || t.contains("old"));
     say("while every query hangs", press_all(&mut run));

@@ -1,12 +1,12 @@
-//! The figures of the dashboard on this machine: `cargo bench --bench figures [-- PART… ROWS…]`.
+//! Measures the dashboard's speed and resource use: `cargo bench --bench figures [-- PART… ROWS…]`.
 //!
 //! | part | figure | bound |
 //! |---|---|---|
 //! | `frame` | building one frame of 200×60 with 10,000 leases, every screen | 1 ms |
-//! | `hour` | memory and CPU of the screen's half after an hour of samples; a replay of that hour | |
+//! | `hour` | memory and CPU of the UI alone after an hour of samples, and a replay of that hour | |
 //! | `start` | exec to the first live frame | 100 ms |
 //! | `idle` | memory and CPU of the idle dashboard, 120×36, 1 s, and what it costs the server | 16 MiB, 0.5 % |
-//! | `large` | the same with 10,000 leases and 500 workers in the queue | |
+//! | `large` | the figures of `idle`, with 10,000 leases and 500 workers in the queue | |
 //! | `key` | key to frame, before and while every query hangs | 50 ms |
 //! | `pass` | database time of a fast pass on queues of ROWS rows (default 100,000 and 1,000,000) | |
 
@@ -48,13 +48,13 @@ fn main() {
     }
 }
 
-/// Values in milliseconds, in order.
+/// Converts durations to milliseconds, sorted.
 fn ms(mut times: Vec<Duration>) -> Vec<f64> {
     times.sort();
     times.iter().map(|t| t.as_secs_f64() * 1e3).collect()
 }
 
-/// The value that so much of `sorted` does not exceed.
+/// The value at or below which `share` (0 to 1) of `sorted` lies.
 fn quantile(sorted: &[f64], share: f64) -> f64 {
     sorted[((sorted.len() - 1) as f64 * share).ceil() as usize]
 }
@@ -68,7 +68,7 @@ fn cpu(pid: &str) -> f64 {
     (ticks(11) + ticks(12)) / 100.0
 }
 
-/// A line of /proc/PID/status, in MiB: `VmRSS`, or `VmHWM` for the highest it was.
+/// A value from /proc/PID/status, in MiB: `VmRSS`, or `VmHWM` for the peak.
 fn memory(pid: &str, line: &str) -> f64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     let line = status.lines().find(|l| l.starts_with(line)).unwrap_or_default();

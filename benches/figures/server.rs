@@ -1,4 +1,4 @@
-//! The figures that need a server: start, idle, large, pass; `key` has a file of its own.
+//! The parts that need a server: `start`, `idle`, `large` and `pass`. `key` needs one too, but has its own file.
 
 use std::time::{Duration, Instant};
 
@@ -10,14 +10,14 @@ use tokio_postgres::NoTls;
 use crate::terminal::Running;
 use crate::{cpu, key, memory, ms, quantile};
 
-/// Starts whose median is given.
+/// The number of starts to take the median of.
 const STARTS: usize = 11;
 /// How long a dashboard is watched.
 const IDLE: Duration = Duration::from_secs(30);
-/// Passes whose mean is given.
+/// The number of passes to average.
 const PASSES: u64 = 20;
 
-/// Which figures are asked for.
+/// The parts to run.
 pub struct Wanted {
     pub start: bool,
     pub idle: bool,
@@ -71,7 +71,7 @@ async fn connect(conninfo: &str) -> tokio_postgres::Client {
     client
 }
 
-/// From exec to the first frame with figures of the server in it: the diagnosis of an empty queue.
+/// Measures the time from exec to the first frame with data from the server: the diagnosis of an empty queue.
 fn first_frame(conninfo: &str) {
     let times = (0..STARTS)
         .map(|_| {
@@ -95,7 +95,7 @@ pub async fn backends(db: &tokio_postgres::Client) -> Vec<String> {
     db.query(sql, &[]).await.unwrap().iter().map(|r| r.get(0)).collect()
 }
 
-/// The dashboard on what the queue holds, left alone.
+/// Measures an untouched dashboard on the queue's current contents: CPU, memory, server load and terminal output.
 async fn watched(what: &str, conninfo: &str, db: &tokio_postgres::Client) {
     let running = Running::start(&[conninfo]);
     tokio::time::sleep(Duration::from_secs(3)).await;
@@ -118,7 +118,7 @@ async fn watched(what: &str, conninfo: &str, db: &tokio_postgres::Client) {
     );
 }
 
-/// The same with 10,000 leases that are held and 500 workers that have reported.
+/// Measures an untouched dashboard on a queue with 10,000 leases and 500 workers.
 async fn large(conninfo: &str, db: &tokio_postgres::Client) {
     db.batch_execute(
         "insert into pgwake.jobs (job_type, status, attempts, locked_by, locked_until, lease_token)
@@ -135,11 +135,12 @@ async fn large(conninfo: &str, db: &tokio_postgres::Client) {
     db.batch_execute("truncate pgwake.jobs; truncate pgwake.workers").await.unwrap();
 }
 
-/// Leases that are held, whatever the size: as many as workers hold.
+/// The number of running jobs. It depends on the workers, so it's the same for every table size.
 const HELD: u64 = 200;
 
-/// A tenth of the rows ready, as many scheduled, due in the order of their arrival; [`HELD`] held, the rest done. Then the same with what makes it
-/// dearer: an old snapshot that keeps dead rows in the index, and somebody who waits for a lock.
+/// Measures a fast pass. A tenth of the rows are ready and a tenth are scheduled, all due in order of arrival. [`HELD`]
+/// are running, and the rest are done. Then measures two more expensive cases: a session waits for a lock, and an old
+/// snapshot keeps dead rows in the index.
 async fn fast_pass(conninfo: &str, db: &tokio_postgres::Client, rows: u64) {
     db.batch_execute(&format!(
         "truncate pgwake.jobs;
@@ -170,7 +171,7 @@ async fn fast_pass(conninfo: &str, db: &tokio_postgres::Client, rows: u64) {
     holder.batch_execute("rollback").await.unwrap();
     waits.await.unwrap().unwrap();
 
-    // every due job is taken and finished while an old snapshot is open: their index entries stay, dead
+    // Finish all due jobs while an old snapshot is open, so that their dead index entries remain.
     holder
         .batch_execute("begin isolation level repeatable read; select 1 from pgwake.jobs limit 1")
         .await
@@ -193,7 +194,7 @@ async fn fast_pass(conninfo: &str, db: &tokio_postgres::Client, rows: u64) {
     holder.batch_execute("rollback").await.unwrap();
 }
 
-/// Passes at the pace that the sampler itself asks for.
+/// Runs passes back to back. Prints their cost and the interval that the sampler would choose.
 async fn measured(conninfo: &str, db: &tokio_postgres::Client, what: &str) {
     let options = postgres::Options { conninfo: Some(conninfo.to_owned()), ..postgres::Options::default() };
     let setup = Setup {

@@ -1,4 +1,4 @@
-//! The real binary in a pseudo-terminal, whose output is kept and can be waited for.
+//! Runs the real binary in a pseudo-terminal, and waits for text on its screen.
 
 use std::io::{Read, Write};
 use std::num::NonZero;
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
-/// Whoever waits longer has no figure.
+/// The benchmark fails if it has to wait longer than this for the screen.
 const LIMIT: Duration = Duration::from_secs(20);
 
 pub struct Seen {
@@ -29,7 +29,7 @@ pub struct Running {
 }
 
 impl Running {
-    /// At 120×36.
+    /// Starts pgwake in a 120×36 terminal.
     pub fn start(args: &[&str]) -> Self {
         let size = PtySize { rows: 36, cols: 120, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
@@ -56,7 +56,7 @@ impl Running {
         Self { child, seen, keys, _master: pair.master }
     }
 
-    /// Waits until the screen shows what is wanted, and gives the time it took.
+    /// Waits until `wanted` accepts the screen. Returns how long that took.
     pub fn wait(&self, what: &str, wanted: impl Fn(&str) -> bool) -> Duration {
         let began = Instant::now();
         let mut seen = self.seen.0.lock().unwrap();
@@ -68,7 +68,7 @@ impl Running {
         began.elapsed()
     }
 
-    /// Presses a key and gives the time until the screen shows what is wanted.
+    /// Presses a key. Returns the time until `wanted` accepts the screen.
     pub fn press(&mut self, keys: &str, what: &str, wanted: impl Fn(&str) -> bool) -> Duration {
         let began = Instant::now();
         self.keys.write_all(keys.as_bytes()).unwrap();
@@ -81,7 +81,7 @@ impl Running {
         self.seen.0.lock().unwrap().text()
     }
 
-    /// Bytes that came so far.
+    /// The number of bytes that the terminal has received so far.
     pub fn bytes(&self) -> usize {
         self.seen.0.lock().unwrap().bytes
     }

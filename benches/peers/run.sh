@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the peers at pinned versions below target/peers, builds pgwake for release, and measures them in turns
-# on one throwaway PostgreSQL server. `run.sh --help` lists the options; the README beside it explains the figures.
+# Installs pinned versions of the other queues into target/peers, builds pgwake for release, and measures them in turn
+# on one throwaway PostgreSQL server. `run.sh --help` lists the options. The README here explains the figures.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -56,7 +56,7 @@ cargo build --release --quiet --locked --manifest-path "$here/graphile_worker/Ca
 mkdir -p "$cache/node"
 cp "$here"/node/*.mjs "$here"/node/package.json "$here"/node/package-lock.json "$here"/node/.npmrc "$cache/node/"
 if ! cmp -s "$here/node/package-lock.json" "$cache/node/installed"; then
-    # The packages want a newer Node.js than the npm at hand may run on: it comes with them.
+    # The packages may need a newer Node.js than the installed one, so Node.js is one of the dependencies.
     (cd "$cache/node" && npm ci --silent)
     cp "$here/node/package-lock.json" "$cache/node/installed"
 fi

@@ -14,7 +14,7 @@ async fn scratch() -> Db {
     db
 }
 
-/// One line on standard error that says all of this; nothing on standard output; this exit code.
+/// Asserts the exit code, an empty stdout, and a single line on stderr that contains every part of `says`.
 fn fails(ran: &Ran, code: i32, says: &[&str]) {
     assert_eq!(ran.code, code, "{ran:?}");
     assert_eq!(ran.err.trim_end().lines().count(), 1, "one line: {}", ran.err);
@@ -47,7 +47,7 @@ async fn a_hundred_jobs_committed_while_no_worker_runs_are_each_done_once() {
 }
 
 #[tokio::test]
-async fn migrate_prints_what_it_would_run_and_has_nothing_to_do_after_that() {
+async fn migrate_has_nothing_to_do_after_its_printed_sql_was_run() {
     let db = database().await;
     let printed = run(&["migrate", "--print", "--queue", "billing", "--outbox", "mails"], &[], "");
     assert_eq!(printed.code, 0);
@@ -94,7 +94,7 @@ async fn a_command_is_run_for_each_job_on_a_queue_that_is_not_scratch() {
 }
 
 #[tokio::test]
-async fn what_was_done_long_ago_is_deleted_and_counted_and_zero_keeps_nothing() {
+async fn keep_deletes_and_counts_old_jobs_and_keep_0_leaves_no_new_ones() {
     let db = scratch().await;
     let client = db.connect().await;
     let old = "insert into pgwake.jobs (job_type, status, created_at, finished_at)
@@ -113,7 +113,7 @@ async fn what_was_done_long_ago_is_deleted_and_counted_and_zero_keeps_nothing() 
     assert_eq!(left, 1, "that of the first run");
 }
 
-/// A configuration file of this test's own.
+/// Writes a configuration file for one test and returns its path.
 fn config(name: &str, text: &str) -> String {
     let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     std::fs::write(&path, text).unwrap();
@@ -121,7 +121,7 @@ fn config(name: &str, text: &str) -> String {
 }
 
 #[tokio::test]
-async fn the_command_of_the_configuration_file_is_run_and_flags_go_over_it() {
+async fn work_runs_the_configured_command_unless_flags_override_it() {
     let db = database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
     let client = db.connect().await;
@@ -171,7 +171,7 @@ async fn status_is_one_json_object_with_an_entry_per_queue_and_no_escape_byte() 
     assert_eq!((&jobs["ready"]["value"], &jobs["ready"]["quality"]), (&1.into(), &"exact".into()));
     assert_eq!(jobs["done_per_second"]["value"], 0.0);
     assert_eq!(jobs["diagnosis"]["name"], "no-worker");
-    // what has to last can only be pending
+    // An alert that must last for a while can only be pending in a single run.
     let alert = |name: &str| {
         let all = jobs["alerts"].as_array().unwrap();
         all.iter().find(|a| a["name"] == name).unwrap_or_else(|| panic!("{name}: {all:?}")).clone()
@@ -186,7 +186,7 @@ async fn status_is_one_json_object_with_an_entry_per_queue_and_no_escape_byte() 
 }
 
 #[test]
-fn a_runbook_is_printed_for_a_pipe_with_ones_own_keys() {
+fn a_runbook_is_printed_as_plain_text_with_the_configured_keys() {
     let bare = &[("PGWAKE_CONFIG", ""), ("XDG_CONFIG_HOME", "/nonexistent")];
     let one = run(&["runbook", "no-worker"], bare, "");
     assert!(one.code == 0 && one.out.starts_with("# No worker is alive\n"), "{one:?}");
@@ -202,7 +202,7 @@ fn a_runbook_is_printed_for_a_pipe_with_ones_own_keys() {
 }
 
 #[tokio::test]
-async fn release_has_the_guards_of_the_screen() {
+async fn release_has_the_same_safeguards_as_the_dashboard() {
     let db = scratch().await;
     let client = db.connect().await;
     let lines = "{}\n".repeat(4);
@@ -276,7 +276,7 @@ async fn release_has_the_guards_of_the_screen() {
 }
 
 #[tokio::test]
-async fn retry_give_up_and_run_now_have_the_guards_of_the_screen() {
+async fn retry_give_up_and_run_now_have_the_same_safeguards_as_the_dashboard() {
     let db = scratch().await;
     let client = db.connect().await;
     run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &"{}\n".repeat(5));
@@ -346,7 +346,7 @@ async fn retry_give_up_and_run_now_have_the_guards_of_the_screen() {
 }
 
 #[tokio::test]
-async fn an_id_that_two_queues_have_is_released_in_none_of_them() {
+async fn release_refuses_an_id_that_exists_in_two_queues() {
     let db = scratch().await;
     let client = db.connect().await;
     run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], "{}\n{}\n");
@@ -414,7 +414,7 @@ async fn bad_input_is_one_line_with_the_right_exit_code() {
 }
 
 #[tokio::test]
-async fn a_profile_that_does_not_fit_is_named_with_what_to_do() {
+async fn an_invalid_profile_is_reported_with_a_hint() {
     let db = database().await;
     run(&["migrate", db.conninfo()], &[], "");
     let folder = tempfile::tempdir().unwrap();
@@ -441,7 +441,7 @@ async fn a_profile_that_does_not_fit_is_named_with_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_missing_grant_is_said_with_the_grant_to_ask_for() {
+async fn a_missing_privilege_is_reported_with_the_grant_to_ask_for() {
     let db = scratch().await;
     let client = db.connect().await;
     let role = format!("watcher_{}", db.name);
@@ -502,7 +502,7 @@ async fn a_password_appears_in_no_output() {
 }
 
 #[test]
-fn help_and_version_are_no_errors_and_h_is_the_host() {
+fn help_and_version_succeed_and_h_means_host() {
     for args in [&["--help"][..], &["-?"], &["work", "--help"], &["--version"]] {
         let ran = run(args, &[], "");
         assert_eq!((ran.code, ran.err.as_str()), (0, ""), "{args:?}");
@@ -576,7 +576,7 @@ async fn an_empty_value_never_means_all_jobs() {
         &["retry", "--cause", ""],
         &["pause", ""],
         &["resume", ""],
-        // expired leases are something else
+        // `--expired` selects leases to release, and doesn't apply to `give-up`.
         &["give-up", "--expired"],
     ] {
         let ran = run(&[args, &["--yes", "--queue", "jobs", "-d", db.conninfo()]].concat(), &[], "");
@@ -587,7 +587,7 @@ async fn an_empty_value_never_means_all_jobs() {
 }
 
 #[tokio::test]
-async fn ctrl_c_ends_a_list_of_jobs_and_the_rest_is_named() {
+async fn ctrl_c_stops_a_list_of_jobs_and_reports_the_rest_as_not_tried() {
     let db = scratch().await;
     let client = db.connect().await;
     let slow = "create function slow() returns trigger language plpgsql as
@@ -609,7 +609,7 @@ async fn ctrl_c_ends_a_list_of_jobs_and_the_rest_is_named() {
 }
 
 #[tokio::test]
-async fn an_answer_that_got_lost_is_not_called_a_failure() {
+async fn a_lost_answer_is_reported_as_an_unknown_outcome() {
     let db = scratch().await;
     let killer = "create function killer() returns trigger language plpgsql as
                     $$ begin perform pg_terminate_backend(pg_backend_pid()); return new; end $$;
@@ -623,7 +623,7 @@ async fn an_answer_that_got_lost_is_not_called_a_failure() {
 }
 
 #[tokio::test]
-async fn status_ends_when_nobody_reads_it_any_more() {
+async fn status_watch_exits_when_its_pipe_is_closed() {
     let db = scratch().await;
     let watch = format!(
         "\"$PGWAKE\" status --json --watch --interval 200ms '{}' | head -1 | cut -c1; echo it has ended",
@@ -633,7 +633,7 @@ async fn status_ends_when_nobody_reads_it_any_more() {
 }
 
 #[tokio::test]
-async fn a_migration_that_waits_says_for_whom() {
+async fn a_blocked_migration_names_its_blocker() {
     let db = scratch().await;
     let (client, other) = (db.connect().await, db.connect().await);
     let another = format!("select pg_advisory_lock({})", 0x7067_7761_6b65_i64);

@@ -1,4 +1,4 @@
-//! `pgwake doctor` on real servers: each trouble is made, found, and mended by pasting what was printed.
+//! `pgwake doctor` on real servers. The tests cause a problem, check that it's found, and run the suggested SQL.
 
 use crate::checkup::{doctor, migrated_on, paste, plain_jobs, server};
 use crate::program;
@@ -9,7 +9,7 @@ use crate::support::{DEADLINE, connect, database_on, wait_until};
 use pgwake::demo::Halt;
 
 #[tokio::test]
-async fn a_sound_installation_passes_for_the_watcher_and_for_the_operator() {
+async fn a_healthy_installation_passes_for_the_watcher_and_the_operator() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -40,11 +40,11 @@ async fn a_sound_installation_passes_for_the_watcher_and_for_the_operator() {
             report.findings().iter().find(|f| f["check"] == "grants" && f["queue"] == "jobs").unwrap();
         assert!(found["found"].as_str().unwrap().ends_with(grants), "{found}");
     }
-    // a superuser has more rights than it needs
+    // A superuser has more privileges than it needs.
     let report = doctor(db.conninfo(), &[]);
     let role = report.trouble("role", "could run code with them");
     assert!(role.to_string().contains("pgwake_watcher"), "{role}");
-    // what the watcher is told it would need to act is what makes it an operator
+    // The grants suggested to the watcher are enough to make it an operator.
     let watcher = format!("{} user=alice", db.conninfo());
     for queue in ["jobs", "outbox"] {
         let report = doctor(&watcher, &[]);
@@ -58,7 +58,7 @@ async fn a_sound_installation_passes_for_the_watcher_and_for_the_operator() {
 }
 
 #[tokio::test]
-async fn a_role_that_may_only_connect_is_told_the_grants_and_with_them_it_can_watch() {
+async fn the_suggested_grants_let_a_role_without_privileges_watch() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -86,7 +86,7 @@ async fn a_role_that_may_only_connect_is_told_the_grants_and_with_them_it_can_wa
 }
 
 #[tokio::test]
-async fn settings_that_hurt_are_named_and_the_statements_end_it() {
+async fn harmful_settings_are_reported_and_the_suggested_sql_fixes_them() {
     let server = server(&[
         ("autovacuum", "off"),
         ("track_activities", "off"),
@@ -96,7 +96,7 @@ async fn settings_that_hurt_are_named_and_the_statements_end_it() {
         ("default_transaction_isolation", "serializable"),
     ]);
     let db = migrated_on(&server).await;
-    // a session that never heard of them
+    // Turn the timeouts off for the session that runs the fixes.
     let admin = db.connect().await;
     sql(&admin, "set statement_timeout = 0; set lock_timeout = 0").await;
     let report = doctor(db.conninfo(), &[]);
@@ -113,7 +113,7 @@ async fn settings_that_hurt_are_named_and_the_statements_end_it() {
         let finding = report.trouble("settings", name);
         paste(&admin, finding).await;
     }
-    // a reload reaches sessions that begin after it
+    // The reload is asynchronous, so new sessions may still get the old settings for a moment.
     let after = support::wait_until("no setting hurts", support::DEADLINE, async || {
         let after = doctor(db.conninfo(), &[]);
         (!after.has_trouble("settings")).then_some(after)
@@ -123,7 +123,7 @@ async fn settings_that_hurt_are_named_and_the_statements_end_it() {
 }
 
 #[tokio::test]
-async fn a_standby_that_commits_wait_for_and_a_transaction_that_somebody_left_are_told() {
+async fn a_missing_standby_is_reported_but_a_new_prepared_transaction_is_not() {
     let server = server(&[("max_prepared_transactions", "5")]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -142,14 +142,14 @@ async fn a_standby_that_commits_wait_for_and_a_transaction_that_somebody_left_ar
         (!doctor(db.conninfo(), &[]).has_trouble("synchronous standby")).then_some(())
     })
     .await;
-    // a young one is no trouble
+    // A recent prepared transaction isn't a problem.
     sql(&admin, "begin; create table left_over (); prepare transaction 'it''s mine'").await;
     assert!(!doctor(db.conninfo(), &[]).has_trouble("prepared transactions"));
     sql(&admin, "rollback prepared 'it''s mine'").await;
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_a_table_is_told_and_mended_by_what_is_printed() {
+async fn table_problems_are_reported_and_the_suggested_sql_fixes_them() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -184,19 +184,19 @@ async fn what_is_wrong_with_a_table_is_told_and_mended_by_what_is_printed() {
     report.trouble("workers", "none alive");
     sql(&admin, "delete from pgwake.jobs; drop table public.other").await;
     let after = doctor(db.conninfo(), &["--profile", "jobs"]);
-    // the statement disables the trigger that sends rows, which is then told as disabled
+    // The fix disabled the trigger that sends rows, so that trigger is now reported as disabled.
     let left: Vec<_> = after.troubles().iter().map(|f| f["check"].as_str().unwrap().to_owned()).collect();
     assert_eq!(left, ["role", "triggers", "workers"], "{:#?}", after.troubles());
     assert!(after.trouble("triggers", "disabled")["found"].to_string().contains("Tell all"));
     assert_eq!(after.code, 0);
     assert_eq!(doctor(db.conninfo(), &["--profile", "jobs", "--strict"]).code, 1);
-    // and what is printed then does not switch it on again
+    // The fix for that finding must not enable the trigger again.
     paste(&admin, after.trouble("triggers", "disabled")).await;
     assert!(!doctor(db.conninfo(), &["--profile", "jobs"]).has_trouble("triggers"));
 }
 
 #[tokio::test]
-async fn an_index_that_failed_to_be_made_is_named_and_rows_that_nobody_will_take_are() {
+async fn an_invalid_index_and_unclaimable_jobs_are_reported() {
     let server = server(&[]);
     let db = database_on(&server).await;
     let admin = db.connect().await;
@@ -231,7 +231,7 @@ async fn an_index_that_failed_to_be_made_is_named_and_rows_that_nobody_will_take
 }
 
 #[tokio::test]
-async fn row_security_and_channels_for_each_tenant_are_told() {
+async fn row_security_is_reported_and_the_suggested_sql_fixes_it() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -248,7 +248,7 @@ async fn row_security_and_channels_for_each_tenant_are_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_notification_that_carries_more_than_a_hint_is_reported_with_its_length_only() {
+async fn a_large_notification_payload_is_reported_by_its_length_only() {
     let db = support::queue::migrated().await;
     let producer = db.connect().await;
     let sending = tokio::spawn(async move {
@@ -263,7 +263,7 @@ async fn a_notification_that_carries_more_than_a_hint_is_reported_with_its_lengt
 }
 
 #[tokio::test]
-async fn an_older_schema_no_queue_and_no_server_are_failures_with_what_to_do() {
+async fn an_old_schema_a_missing_queue_and_an_unreachable_server_are_reported() {
     let server = server(&[]);
     let empty = database_on(&server).await;
     let report = doctor(empty.conninfo(), &[]);
@@ -290,7 +290,7 @@ async fn an_older_schema_no_queue_and_no_server_are_failures_with_what_to_do() {
 }
 
 #[tokio::test]
-async fn of_a_standby_what_only_the_primary_knows_is_unknown() {
+async fn checks_that_need_the_primary_are_unknown_on_a_standby() {
     let mut pair = pair(&[]).await;
     let db = database_on(&pair.primary).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
@@ -301,14 +301,13 @@ async fn of_a_standby_what_only_the_primary_knows_is_unknown() {
         assert_eq!(report.trouble(check, "")["standing"], "unknown");
     }
     assert_eq!(report.code, 0, "{:#?}", report.troubles());
-    // and it changes nothing there, nor on the primary
     let admin = connect(db.conninfo()).await;
     drop(admin);
     pair.primary.stop_only(Halt::Fast).unwrap();
 }
 
 #[tokio::test]
-async fn the_text_is_for_people_at_eighty_columns_without_an_escape_byte() {
+async fn the_text_report_fits_80_columns_and_has_no_escape_byte() {
     let server = server(&[("autovacuum", "off")]);
     let db = migrated_on(&server).await;
     let ran = program::run(&["doctor", db.conninfo()], &[], "");

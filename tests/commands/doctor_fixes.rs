@@ -1,5 +1,5 @@
-//! `pgwake doctor` where the first answer would be wrong: settings set elsewhere, half the standbys, a server that
-//! goes silent.
+//! `pgwake doctor` in cases that a naive check gets wrong: settings overridden for a role or database, too few
+//! standbys, a server that stops answering.
 
 use crate::support;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use crate::support::standby::pair;
 use crate::support::{connect, database_on, wait_until};
 
 #[tokio::test]
-async fn a_setting_is_mended_wherever_it_was_set_for_the_role() {
+async fn the_fix_for_a_setting_works_wherever_it_was_set() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -30,7 +30,7 @@ async fn a_setting_is_mended_wherever_it_was_set_for_the_role() {
 }
 
 #[tokio::test]
-async fn who_may_not_connect_and_whose_sessions_are_few_is_told_what_to_ask_for() {
+async fn a_role_gets_fixes_for_a_missing_connect_grant_and_a_connection_limit() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -43,7 +43,7 @@ async fn who_may_not_connect_and_whose_sessions_are_few_is_told_what_to_ask_for(
     let report = doctor(&text, &[]);
     paste(&admin, report.trouble("connections", "may have 2")).await;
     assert!(!doctor(&text, &[]).has_trouble("connections"));
-    // everything that is printed, until nothing new is: then the role can watch
+    // Run all suggested SQL. This takes several rounds, because one fix can reveal the next finding.
     for _ in 0..3 {
         for finding in doctor(&text, &[]).troubles() {
             for statement in finding["sql"].as_array().into_iter().flatten() {
@@ -57,7 +57,7 @@ async fn who_may_not_connect_and_whose_sessions_are_few_is_told_what_to_ask_for(
 }
 
 #[tokio::test]
-async fn autovacuum_of_a_table_is_off_however_that_was_written() {
+async fn disabled_autovacuum_is_detected_in_every_spelling() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -72,7 +72,7 @@ async fn autovacuum_of_a_table_is_off_however_that_was_written() {
 }
 
 #[tokio::test]
-async fn time_columns_without_a_zone_are_told_and_the_statement_changes_them() {
+async fn time_columns_without_a_zone_are_reported_and_the_fix_converts_them() {
     let server = server(&[]);
     let db = database_on(&server).await;
     let admin = db.connect().await;
@@ -99,12 +99,12 @@ async fn time_columns_without_a_zone_are_told_and_the_statement_changes_them() {
         admin.query_one("select extract(epoch from run_at)::bigint from public.jobs", &[]).await.unwrap();
     // 03:04:05 in Tokyo
     assert_eq!(row.get::<_, i64>(0), 1_767_290_645);
-    // where there is no schema pgwake, nobody can report, which is not a pass
+    // Without the schema pgwake, workers can't report, so the check is unknown and doesn't pass.
     assert_eq!(after.trouble("workers", "has no table pgwake.workers")["standing"], "unknown");
 }
 
 #[tokio::test]
-async fn as_many_standbys_are_asked_for_as_a_commit_waits_for() {
+async fn the_standby_check_requires_as_many_standbys_as_a_commit_waits_for() {
     let pair = pair(&[]).await;
     let admin = connect(&pair.primary.conninfo("postgres")).await;
     let primary = pair.primary.conninfo("postgres");
@@ -116,7 +116,7 @@ async fn as_many_standbys_are_asked_for_as_a_commit_waits_for() {
         ("any 2(second,third)", false),
         ("*", true),
     ] {
-        // the setting alone does not wait for a commit
+        // ALTER SYSTEM doesn't commit anything, so it works even while commits wait for a standby.
         sql(&admin, &format!("alter system set synchronous_standby_names = '{names}'")).await;
         sql(&admin, "select pg_reload_conf()").await;
         let shown = format!("commits wait for {names}");
@@ -134,7 +134,7 @@ async fn as_many_standbys_are_asked_for_as_a_commit_waits_for() {
         })
         .await;
     }
-    // the standby has the same setting when it was copied later: nothing commits there
+    // A standby can inherit the setting from its primary. That's harmless, because nothing commits there.
     let standby = connect(&pair.standby.conninfo("postgres")).await;
     sql(&standby, "alter system set synchronous_standby_names = 'nobody'").await;
     sql(&standby, "select pg_reload_conf()").await;
@@ -149,7 +149,7 @@ async fn as_many_standbys_are_asked_for_as_a_commit_waits_for() {
 }
 
 #[tokio::test]
-async fn a_server_that_goes_silent_half_way_is_a_failure_and_does_not_hold_the_checkup() {
+async fn a_server_that_stops_answering_fails_the_checkup_without_hanging_it() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let socket = server.socket_dir().join(format!(".s.PGSQL.{}", server.port()));

@@ -1,10 +1,11 @@
-//! `pgwake doctor` on what grows with time: dead rows, old workers, a newer schema, a full notification queue.
+//! `pgwake doctor` on problems that build up over time: dead rows, old workers, a newer schema, a filling notification
+//! queue.
 
 use crate::checkup::{Report, doctor, migrated_on, paste, plain_jobs, server};
 use crate::support::queue::run as sql;
 use crate::support::{DEADLINE, database_on, wait_until};
 
-/// Asks until it finds that: the server's statistics come a moment later.
+/// Runs the doctor until `check` reports a problem, because the server's statistics lag behind.
 async fn until(conninfo: &str, more: &[&str], check: &str) -> Report {
     wait_until(check, DEADLINE, async || {
         let report = doctor(conninfo, more);
@@ -14,18 +15,18 @@ async fn until(conninfo: &str, more: &[&str], check: &str) -> Report {
 }
 
 #[tokio::test]
-async fn dead_rows_that_stay_are_told_and_the_vacuum_that_is_printed_takes_them() {
+async fn dead_rows_are_reported_and_the_suggested_vacuum_removes_them() {
     let server = server(&[("autovacuum_naptime", "1h")]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
     {
-        // before 15 a quiet session keeps its last counts to itself until it ends
+        // Before PostgreSQL 15, an idle session doesn't flush its latest statistics until it ends.
         let writer = db.connect().await;
         sql(&writer, "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 15000)").await;
         sql(&writer, "update pgwake.jobs set attempts = 0").await;
     }
     let report = until(db.conninfo(), &["--profile", "jobs"], "vacuum").await;
-    // each look may clean a page and lower the number
+    // Don't check the exact number: every read may prune a page and lower it.
     let dead = report.trouble("vacuum", "dead rows");
     paste(&admin, dead).await;
     wait_until("none is left", DEADLINE, async || {
@@ -35,7 +36,7 @@ async fn dead_rows_that_stay_are_told_and_the_vacuum_that_is_printed_takes_them(
 }
 
 #[tokio::test]
-async fn a_large_table_whose_finished_rows_stay_for_ever_is_told_how_to_keep_less() {
+async fn a_large_table_without_retention_gets_the_advice_to_use_keep() {
     let server = server(&[]);
     let db = database_on(&server).await;
     let admin = db.connect().await;
@@ -50,7 +51,7 @@ async fn a_large_table_whose_finished_rows_stay_for_ever_is_told_how_to_keep_les
 }
 
 #[tokio::test]
-async fn another_version_of_a_worker_and_of_the_schema_and_a_trigger_for_each_row_are_told() {
+async fn version_mismatches_and_a_per_row_trigger_are_reported() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
@@ -72,7 +73,7 @@ async fn another_version_of_a_worker_and_of_the_schema_and_a_trigger_for_each_ro
 }
 
 #[tokio::test]
-async fn queues_that_share_a_channel_are_told() {
+async fn queues_that_share_a_channel_are_reported() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     let folder = tempfile::tempdir().unwrap();
@@ -86,7 +87,7 @@ async fn queues_that_share_a_channel_are_told() {
 }
 
 #[tokio::test]
-async fn a_notification_queue_that_somebody_holds_is_told() {
+async fn a_notification_queue_blocked_by_a_listener_is_reported() {
     let server = server(&[]);
     let db = migrated_on(&server).await;
     assert!(!doctor(db.conninfo(), &[]).has_trouble("notification queue"));

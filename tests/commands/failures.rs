@@ -4,7 +4,7 @@ use crate::program::{Screen, run, state_dir};
 use crate::support::Db;
 use crate::support::queue::{ask, migrated, run as sql};
 
-/// Jobs that failed for two causes, with ids and numbers of their own in the errors.
+/// A queue with jobs that failed for two causes. The errors of the first cause contain varying ids and numbers.
 async fn scene() -> Db {
     let db = migrated().await;
     sql(
@@ -34,7 +34,7 @@ async fn counts(db: &Db) -> String {
     ask(&db.connect().await, counted).await.unwrap()
 }
 
-/// Ends ready jobs as a worker would, until the screen shows this.
+/// Sets ready jobs to the status `ends`, as a worker would, until the screen shows `part`.
 async fn work_until(db: &Db, screen: &Screen, ends: &str, part: &str) {
     let client = db.connect().await;
     let change =
@@ -70,7 +70,7 @@ async fn failed_jobs_are_grouped_without_their_ids_and_numbers() {
 }
 
 #[tokio::test]
-async fn a_careful_retry_goes_on_while_jobs_succeed_and_is_one_audit_entry() {
+async fn a_careful_retry_continues_while_jobs_succeed_and_is_one_audit_entry() {
     let db = scene().await;
     let mut screen = retry(&db);
     work_until(&db, &screen, "done", "jobs: 42 of 42 jobs retried, 42 succeeded").await;

@@ -55,7 +55,7 @@ async fn a_suggested_command_acts_on_the_same_database_and_has_no_password() {
     let ran = run(&["why", "1", "-d", &given], &[], "");
     assert!(ran.code == 0 && !ran.out.contains("cret"), "{ran:?}");
     let fix = ran.out.split_once("try: pgwake ").unwrap().1.trim();
-    // As a shell splits it.
+    // Split the command into arguments as a shell would.
     let split =
         std::process::Command::new("sh").args(["-c", &format!("printf '%s\\n' {fix}")]).output().unwrap();
     let args = String::from_utf8(split.stdout).unwrap();
@@ -69,7 +69,7 @@ async fn a_suggested_command_acts_on_the_same_database_and_has_no_password() {
 }
 
 #[tokio::test]
-async fn a_rare_type_is_found_behind_others_with_its_place_and_its_lock() {
+async fn a_rare_type_is_found_in_a_backlog_with_its_position_and_its_lock() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(
@@ -99,7 +99,7 @@ async fn a_rare_type_is_found_behind_others_with_its_place_and_its_lock() {
 }
 
 #[tokio::test]
-async fn a_table_that_cannot_be_read_has_a_reason_too() {
+async fn a_locked_table_is_reported_with_its_blocker() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, "insert into pgwake.jobs (job_type) values ('t'); begin; lock table pgwake.jobs in access exclusive mode").await;

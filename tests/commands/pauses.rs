@@ -1,10 +1,10 @@
-//! `pgwake pause` and `resume`: nobody claims paused jobs, and nobody takes them for an incident.
+//! `pgwake pause` and `resume`: paused jobs aren't claimed and don't raise alerts.
 
 use crate::program::{Screen, run};
 use crate::support::queue::{ask, migrated, number, run as sql};
 
 #[tokio::test]
-async fn a_paused_type_waits_without_an_alarm_and_goes_on_after_a_resume() {
+async fn a_paused_type_raises_no_alert_and_is_claimed_after_a_resume() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(
@@ -17,7 +17,7 @@ async fn a_paused_type_waits_without_an_alarm_and_goes_on_after_a_resume() {
         |args: &[&str]| run(&[args, &["-d", db.conninfo(), "--profile", "jobs"]].concat(), &[], "");
     assert_eq!(pgwake(&["check"]).code, 2, "an hour late");
 
-    // it finds the queue that has this type
+    // Without `--profile`, `pause` finds the queue that has this job type.
     let ran = run(&["pause", "mail", "--yes", "-d", db.conninfo()], &[], "");
     assert_eq!((ran.code, ran.out.as_str()), (0, "jobs: mail paused\n"), "{ran:?}");
     let ran = pgwake(&["check"]);
@@ -39,7 +39,7 @@ async fn a_paused_type_waits_without_an_alarm_and_goes_on_after_a_resume() {
 }
 
 #[tokio::test]
-async fn a_long_paused_backlog_slows_down_nobody_else() {
+async fn claims_do_not_read_through_a_large_paused_backlog() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(
@@ -59,7 +59,7 @@ async fn a_long_paused_backlog_slows_down_nobody_else() {
 }
 
 #[tokio::test]
-async fn each_queue_is_asked_for_and_ctrl_c_ends_it_at_any_question() {
+async fn pause_asks_once_per_queue_and_ctrl_c_cancels_the_rest() {
     let db = migrated().await;
     let mut screen = Screen::start(&["job", "pause", "--all", "-d", db.conninfo()], &[], (120, 20));
     screen.wait_for("jobs: pause all jobs of queue jobs?");

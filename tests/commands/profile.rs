@@ -1,10 +1,10 @@
-//! Profiles from the command line: what is found, chosen, shown, checked and suggested.
+//! Profiles on the command line: detecting, choosing, showing, checking and suggesting them.
 
 use crate::program;
 use crate::support;
 use serde_json::Value;
 
-/// A table of a library, as far as its profile reads it, with jobs in two queues.
+/// River's table, reduced to the columns that its profile reads, with jobs in two queues.
 const RIVER: &str = "
 create type river_job_state as enum ('available', 'cancelled', 'completed', 'discarded', 'pending', 'retryable', 'running', 'scheduled');
 create table river_job (
@@ -33,7 +33,7 @@ fn json(args: &[&str]) -> Value {
 }
 
 #[tokio::test]
-async fn a_librarys_table_is_found_without_any_option_wherever_it_is() {
+async fn a_library_table_is_detected_in_any_schema_without_options() {
     let db = with(&format!("create schema \"Odd one\"; set search_path = \"Odd one\"; {RIVER}")).await;
     let status = json(&["status", "--json", db.conninfo()]);
     let queues = status["queues"].as_array().unwrap();
@@ -52,7 +52,7 @@ async fn one_of_pgwakes_own_queues_is_chosen_by_its_name() {
 }
 
 #[tokio::test]
-async fn queues_of_ones_own_are_created_found_filled_and_worked() {
+async fn custom_queues_can_be_created_detected_filled_and_worked() {
     let db = support::database().await;
     let conninfo = db.conninfo();
     for _ in 0..2 {
@@ -83,7 +83,7 @@ async fn queues_of_ones_own_are_created_found_filled_and_worked() {
 }
 
 #[tokio::test]
-async fn a_new_queue_can_be_used_by_the_roles_of_the_old_ones_and_locks_nobody_out() {
+async fn a_new_queue_inherits_grants_and_is_skipped_if_unreadable() {
     let db = support::queue::migrated().await;
     let client = db.connect().await;
     let role = format!("reader_{}", db.name);
@@ -112,7 +112,7 @@ async fn a_new_queue_can_be_used_by_the_roles_of_the_old_ones_and_locks_nobody_o
 }
 
 #[tokio::test]
-async fn one_queue_of_a_table_is_chosen_and_a_profile_without_queues_refuses_it() {
+async fn the_queue_option_picks_from_a_shared_table_and_fails_on_other_tables() {
     let db = with(RIVER).await;
     let status = json(&["status", "--json", "--queue", "pdf", db.conninfo()]);
     assert_eq!(status["queues"][0]["ready"]["value"], 1);
@@ -127,7 +127,7 @@ async fn one_queue_of_a_table_is_chosen_and_a_profile_without_queues_refuses_it(
 }
 
 #[tokio::test]
-async fn a_release_is_in_the_librarys_own_terms_and_a_lease_that_moved_on_is_left() {
+async fn release_uses_the_librarys_own_states_and_cannot_be_repeated() {
     let db = with(RIVER).await;
     let client = db.connect().await;
     let dry = ok(&["release", "--dry-run", "-d", db.conninfo(), "4"]);
@@ -148,7 +148,7 @@ async fn a_release_is_in_the_librarys_own_terms_and_a_lease_that_moved_on_is_lef
 }
 
 #[tokio::test]
-async fn its_jobs_are_neither_worked_on_nor_added_from_here() {
+async fn work_and_enqueue_refuse_a_library_table() {
     let db = with(RIVER).await;
     let work = program::run(&["work", "--profile", "river", "--handler", "noop", db.conninfo()], &[], "");
     assert_eq!(work.code, 1);
@@ -159,7 +159,7 @@ async fn its_jobs_are_neither_worked_on_nor_added_from_here() {
 }
 
 #[tokio::test]
-async fn every_statement_is_printed_and_what_cannot_be_done_is_said() {
+async fn profile_check_prints_every_statement_and_the_unsupported_actions() {
     let db = with(RIVER).await;
     let short = ok(&["profile", "check", "-d", db.conninfo(), "river"]);
     assert!(short.contains("✔ works here") && !short.contains("select "), "{short}");
@@ -174,7 +174,7 @@ async fn every_statement_is_printed_and_what_cannot_be_done_is_said() {
 }
 
 #[tokio::test]
-async fn a_first_profile_for_a_table_of_ones_own_can_be_used_as_it_is() {
+async fn a_suggested_profile_for_a_custom_table_works_unchanged() {
     let db = with(
         "create schema shop; create table shop.\"Mails\" (id bigserial primary key, kind text, body jsonb, \
            state text not null check (state in ('queued', 'active', 'sent', 'dead')), run_at timestamptz not null default now(), \
@@ -199,7 +199,7 @@ async fn a_first_profile_for_a_table_of_ones_own_can_be_used_as_it_is() {
     assert!(none.err.contains("there is no table shop.nothing in this database"), "{}", none.err);
 }
 
-/// An outbox as many applications have it: leases with a token and an end, but without a worker.
+/// A typical application's outbox: leases have a token and an expiry time, but there's no worker column.
 const OUTBOX: &str = "
     create table public.messages (id bigserial primary key, topic text, payload jsonb, status text not null default 'PENDING',
       \"createdAt\" timestamptz not null default now(), next_attempt_at timestamptz, lease_token uuid, lease_until timestamptz,
@@ -226,7 +226,7 @@ async fn an_outbox_without_a_worker_column_is_watched_released_and_worked() {
     assert_eq!(sent, 3);
 }
 
-/// Each with the claim that its description shows: jobs without a token, messages without a worker.
+/// Each table is claimed as its tutorial shows: jobs without a token, messages without a worker.
 #[tokio::test]
 async fn the_tables_of_tutorials_are_watched_released_and_worked() {
     let db = with(support::queue::DESCRIBED).await;
@@ -274,7 +274,7 @@ async fn the_tables_of_tutorials_are_watched_released_and_worked() {
 }
 
 #[tokio::test]
-async fn a_file_beside_the_configuration_takes_the_place_of_a_built_in_profile() {
+async fn a_file_in_the_profiles_folder_overrides_a_built_in_profile() {
     let db = with(RIVER).await;
     let folder = program::state_dir().with_file_name("folder-of-profiles");
     std::fs::create_dir_all(folder.join("profiles")).unwrap();
@@ -293,7 +293,7 @@ async fn a_file_beside_the_configuration_takes_the_place_of_a_built_in_profile()
 }
 
 #[tokio::test]
-async fn a_large_table_without_an_index_leaves_out_what_would_read_it_and_names_the_index() {
+async fn a_large_unindexed_table_skips_costly_figures_and_suggests_an_index() {
     let db = with(RIVER).await;
     let client = db.connect().await;
     let fill = "insert into river_job (state, finalized_at) select 'completed', now() from generate_series(1, 100000); analyze river_job";
@@ -337,7 +337,7 @@ async fn many_queues_give_a_list_to_pick_from() {
     screen.press("p");
     screen.wait("the list again", |t| t.contains("▶ queue pgmq:orders"));
     screen.press("\u{1b}");
-    // the two keys at once would be another one
+    // Wait here, because Esc directly followed by `q` would be read as Alt+q.
     screen.wait("the list is closed", |t| !t.contains("Find a command"));
     screen.press("q");
     assert_eq!(screen.end().0, 0);

@@ -1,4 +1,4 @@
-//! The two roles: each can do its part, all of it, and nothing else.
+//! The watcher and operator roles: each has all the privileges it needs, and no others.
 
 use crate::program::run as pgwake;
 use crate::support::queue::{ask, conninfo, migrated, number, refusal, run};
@@ -9,7 +9,7 @@ use pgwake::sampler::{Sampler, Setup, SlowSampler};
 
 const DENIED: &str = "42501";
 
-/// What neither may do.
+/// Statements that neither role may run.
 const NEVER: [&str; 8] = [
     "insert into pgwake.jobs (job_type) values ('t')",
     "update pgwake.jobs set payload = '{}'",
@@ -22,7 +22,7 @@ const NEVER: [&str; 8] = [
 ];
 
 #[tokio::test]
-async fn the_watcher_sees_everything_of_the_queues_and_the_operator_mends_them_and_no_more() {
+async fn the_watcher_can_only_read_and_the_operator_can_only_repair_jobs() {
     let db = migrated().await;
     let admin = db.connect().await;
     for _ in 0..2 {
@@ -41,7 +41,7 @@ async fn the_watcher_sees_everything_of_the_queues_and_the_operator_mends_them_a
     .await;
     let as_role = |role: &str| format!("{} user={role}", db.conninfo());
 
-    // the watcher: every figure of the queues is read
+    // The watcher can read every figure of the queues.
     let setup = Setup {
         profiles: ["jobs", "outbox"].map(|name| builtin(name).unwrap().unwrap()).to_vec(),
         ..Setup::new(conninfo(&as_role("alice")))
@@ -62,12 +62,12 @@ async fn the_watcher_sees_everything_of_the_queues_and_the_operator_mends_them_a
             assert_eq!(trouble, None, "{}", b.queue);
         }
     }
-    // Its check isn't UNKNOWN, because it may see what the sessions of others do.
+    // Its `check` isn't UNKNOWN, because it may see the activity of other roles' sessions.
     let other = connect(&as_role("bob")).await;
     let ran = pgwake(&["check", "-d", &as_role("alice")], &[], "");
     assert_ne!(ran.code, 3, "{ran:?}");
     drop(other);
-    // and it changes nothing
+    // The watcher can't change anything.
     let alice = connect(&as_role("alice")).await;
     for statement in NEVER.into_iter().chain([
         "update pgwake.jobs set status = 'ready'",
@@ -81,7 +81,7 @@ async fn the_watcher_sees_everything_of_the_queues_and_the_operator_mends_them_a
     assert_eq!(ran.code, 1, "{ran:?}");
     assert!(ran.err.contains("may not update"), "{ran:?}");
 
-    // the operator mends, and what it did is written down
+    // The operator can change jobs, and its actions are recorded.
     for profile in ["jobs", "outbox"] {
         let ran = pgwake(
             &[
@@ -127,7 +127,7 @@ async fn the_watcher_sees_everything_of_the_queues_and_the_operator_mends_them_a
 }
 
 #[tokio::test]
-async fn a_role_that_sees_no_sessions_does_not_take_a_living_worker_for_dead() {
+async fn a_role_that_cannot_see_sessions_does_not_report_a_live_worker_as_dead() {
     let db = migrated().await;
     let admin = db.connect().await;
     let role = format!("blind_{}", std::process::id());
@@ -146,7 +146,7 @@ async fn a_role_that_sees_no_sessions_does_not_take_a_living_worker_for_dead() {
     let ran = pgwake(&["check", "--profile", "jobs", &as_role], &[], "");
     assert!(ran.out.contains("'jobs workers'=1;") && !ran.out.contains("no worker alive,"), "{ran:?}");
     assert!(ran.out.contains(&format!("grant pg_read_all_stats to \"{role}\"")), "{ran:?}");
-    // Late jobs that this role can't see are unknown, and neither none nor fine.
+    // If row security may hide late jobs from this role, the result is UNKNOWN, not OK.
     run(&admin, "alter table pgwake.jobs enable row level security").await;
     let ran = pgwake(&["check", "--profile", "jobs", &as_role], &[], "");
     assert!(ran.code == 3 && ran.out.contains("row security hides jobs"), "{ran:?}");

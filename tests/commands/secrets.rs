@@ -1,4 +1,4 @@
-//! Passwords typed in the wrong place: they're neither repeated nor sent to a server under another name.
+//! Passwords typed in the wrong place are never printed, or sent to a server as some other parameter.
 
 use crate::program;
 use crate::support;
@@ -11,7 +11,7 @@ use pgwake::postgres;
 use pgwake::text::{holds_secret, without_secrets};
 use proptest::prelude::*;
 
-/// In every password of these tests.
+/// Part of every password in these tests.
 const SECRET: &str = "hunter2";
 
 #[test]
@@ -90,10 +90,10 @@ fn a_password_in_the_wrong_place_reaches_neither_output_nor_log_nor_server() {
 
 /// `me/secret` is how other databases write a login, but it can also be the name of a role. So the server sees it.
 #[tokio::test]
-async fn a_password_behind_a_slash_is_not_repeated() {
+async fn a_password_after_a_slash_is_not_printed() {
     let db = support::database().await;
     let login = format!("me/{SECRET}");
-    // the server shortens names to 63 bytes
+    // The server truncates names to 63 bytes.
     let long = format!("me/{SECRET}{}", "x".repeat(80));
     let files = tempfile::tempdir().unwrap();
     let service = files.path().join("service");
@@ -184,7 +184,7 @@ fn ordinary_words_with_colons_and_addresses_are_accepted() {
     }
 }
 
-/// The result of a command line without a server: an error, or all connection settings.
+/// Parses a command line without connecting. Returns the error, or all connection settings.
 fn outcome(args: &[String]) -> String {
     let cli = match Cli::read(
         std::iter::once("pgwake").chain(args.iter().map(String::as_str)).map(OsString::from),
@@ -227,7 +227,7 @@ proptest! {
     ) {
         let mut password = format!("{before}{SECRET}{after}");
         if login.contains("%40") {
-            // somebody encoded the whole text
+            // In this form the whole text is percent-encoded, so encode the password too.
             password = password.replace('%', "%25").replace('/', "%2F").replace('?', "%3F");
         }
         let text = format!("{scheme}{}", login.replace("{}", &password));

@@ -1,4 +1,4 @@
-//! pgwake never accepts a server certificate that psql refuses: both are shown the same ones.
+//! pgwake never accepts a server certificate that psql refuses. The test presents the same certificates to both.
 
 #[allow(dead_code)]
 use crate::certs;
@@ -16,7 +16,7 @@ use rcgen::{
 
 type Edit = fn(&mut CertificateParams);
 
-/// A chain root, middle, server that differs from a good one in one thing.
+/// A certificate chain (root, middle, server) that differs from a valid one in one way.
 #[derive(Clone, Copy)]
 struct Case {
     what: &'static str,
@@ -26,14 +26,14 @@ struct Case {
     /// The certificates in sslrootcert, and those that the server shows.
     trusted: &'static str,
     shown: &'static str,
-    /// Who signs the server's certificate: root, middle, or the server itself.
+    /// The signer of the server's certificate: root, middle, or the server itself.
     signer: &'static str,
-    /// Commands of openssl that make the server's certificate anew.
+    /// Commands for openssl, separated by semicolons, that replace or add certificates.
     openssl: &'static str,
-    /// Revocation lists of the root. They hold the server's certificate unless changed here.
+    /// The root's revocation lists. Each revokes the server's certificate unless its function changes that.
     lists: &'static [fn(&mut CertificateRevocationListParams)],
     host: &'static str,
-    /// Whether they connect.
+    /// Whether psql and pgwake are expected to connect.
     psql: bool,
     pgwake: bool,
 }
@@ -53,10 +53,10 @@ const GOOD: Case = Case {
     pgwake: true,
 };
 
-/// What psql refuses, and pgwake must.
+/// A case that psql refuses, so pgwake must refuse it too.
 const REFUSED: Case = Case { psql: false, pgwake: false, ..GOOD };
 
-/// What psql accepts and pgwake doesn't: see "Server certificates" in docs/connecting.md.
+/// A case that psql accepts and pgwake refuses. See "Server certificates" in docs/connecting.md.
 const STRICTER: Case = Case { pgwake: false, ..GOOD };
 
 const MIDDLE: Case = Case { shown: "server middle", signer: "middle", ..GOOD };
@@ -180,7 +180,7 @@ fn critical(p: &mut CertificateParams) {
     p.custom_extensions.push(extension);
 }
 
-/// `nsCertType`, a string of bits.
+/// Adds the extension `nsCertType`, a bit string.
 fn netscape(p: &mut CertificateParams, bits: u8) {
     let oid = [2, 16, 840, 1, 113_730, 1, 1];
     p.custom_extensions.push(CustomExtension::from_oid_content(&oid, vec![3, 2, 0, bits]));
@@ -287,7 +287,7 @@ async fn psql(text: &str, home: &Files) -> Result<(), String> {
 }
 
 #[tokio::test]
-async fn whatever_psql_refuses_is_refused() {
+async fn certificates_that_psql_refuses_are_refused() {
     let hba = b"local all all trust\nhost all all all trust\n".to_vec();
     let files = vec![("pg_hba.conf".to_owned(), hba)];
     let server = support::on_tcp(Options { files, ..Options::default() });

@@ -1,5 +1,5 @@
-//! Connecting: each failure is one line that says where, what and what to do, and never a password; TLS
-//! does what its sslmode says.
+//! Opening a session. An error is one line that gives the address, the cause and the fix, and never a password.
+//! TLS follows sslmode.
 
 use crate::support;
 use std::path::Path;
@@ -17,7 +17,7 @@ async fn open(text: &str) -> Result<Session, Error> {
     Session::connect(&conninfo(text), Purpose::Command).await
 }
 
-/// The one line of a connection that fails.
+/// Expects the connection to fail, and returns the error. Checks that it's one line without a password.
 async fn refused(text: &str) -> String {
     let Err(refused) = open(text).await else { panic!("connected: {text}") };
     assert!(refused.is_session_lost());
@@ -56,7 +56,7 @@ fn openssl(folder: &Path, line: &str) {
     assert!(status.success(), "openssl {line}");
 }
 
-/// Two authorities, and a certificate for `localhost` from the first of them.
+/// The shared TLS server. Two authorities are created, and the first signs its certificate for `localhost`.
 fn secure() -> &'static Secure {
     static SECURE: OnceLock<Secure> = OnceLock::new();
     SECURE.get_or_init(|| {
@@ -104,7 +104,7 @@ async fn is_encrypted(session: &Session) -> bool {
 }
 
 #[tokio::test]
-async fn where_nobody_listens_the_address_and_the_options_are_named() {
+async fn an_unreachable_server_is_reported_with_its_address_and_a_hint() {
     // a port that was free a moment ago
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let line = refused(&to("127.0.0.1", port, "")).await;
@@ -120,7 +120,7 @@ async fn where_nobody_listens_the_address_and_the_options_are_named() {
 }
 
 #[tokio::test]
-async fn a_host_that_accepts_and_never_answers_is_given_up() {
+async fn a_host_that_accepts_but_never_answers_times_out() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = silent.local_addr().unwrap().port();
     let begin = Instant::now();
@@ -139,7 +139,7 @@ async fn the_second_host_is_tried_when_the_first_is_not_there() {
 }
 
 #[tokio::test]
-async fn after_a_failover_the_dead_host_costs_its_time_only_once() {
+async fn after_a_failover_the_dead_host_is_tried_only_once() {
     let dead = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     dead.set_nonblocking(true).unwrap();
     let ports = format!("port={},{}", dead.local_addr().unwrap().port(), plain().port());
@@ -153,7 +153,7 @@ async fn after_a_failover_the_dead_host_costs_its_time_only_once() {
 }
 
 #[tokio::test]
-async fn a_wrong_or_missing_password_is_told_without_showing_one() {
+async fn a_wrong_or_missing_password_is_reported_but_never_shown() {
     let text = to("127.0.0.1", plain().port(), "");
     assert!(open(&text).await.is_ok());
     let wrong = text.replace(PASSWORD, "wr0ng-pa55");
@@ -168,7 +168,7 @@ async fn a_wrong_or_missing_password_is_told_without_showing_one() {
 }
 
 #[tokio::test]
-async fn a_missing_database_or_role_is_named_with_what_to_do() {
+async fn a_missing_database_or_role_is_reported_with_a_hint() {
     let text = to("127.0.0.1", plain().port(), "");
     let line = refused(&text.replace("dbname=postgres", "dbname=nowhere")).await;
     assert!(line.contains("3D000") && line.contains("\"nowhere\"") && line.contains("-d"), "{line}");
@@ -177,7 +177,7 @@ async fn a_missing_database_or_role_is_named_with_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_full_server_is_told_as_such() {
+async fn a_server_without_free_connection_slots_is_reported() {
     let settings = vec![
         ("max_connections".to_owned(), "4".to_owned()),
         ("superuser_reserved_connections".to_owned(), "3".to_owned()),
@@ -199,7 +199,7 @@ async fn disable_never_encrypts_and_prefer_and_require_do() {
     }
     let session = open(&to("127.0.0.1", secure().port(), "")).await.unwrap();
     assert!(is_encrypted(&session).await, "prefer is the default");
-    // a socket has none, whatever is asked for, as in libpq
+    // As in libpq, a Unix socket never uses TLS, whatever sslmode says.
     let text = secure().server.conninfo("postgres") + " sslmode=require";
     assert!(!is_encrypted(&open(&text).await.unwrap()).await);
 }
@@ -222,7 +222,7 @@ async fn without_tls_on_the_server_prefer_goes_plain_and_the_others_refuse() {
 }
 
 #[tokio::test]
-async fn verify_full_wants_the_right_authority_and_the_right_name() {
+async fn verify_full_checks_the_authority_and_the_host_name() {
     let with = |mode: &str, root: &str| format!("sslmode={mode} sslrootcert={}", secure().file(root));
     let port = secure().port();
     for (host, mode) in [
@@ -238,7 +238,7 @@ async fn verify_full_wants_the_right_authority_and_the_right_name() {
     let line = refused(&to("127.0.0.1", port, &with("verify-full", "ca.crt"))).await;
     assert!(line.contains("not valid for name") && line.contains("hostaddr"), "{line}");
     assert!(line.contains(&format!("127.0.0.1:{port}")), "{line}");
-    // with a root certificate at hand, require checks the chain, too
+    // When a root certificate is given, `require` verifies the chain too.
     for mode in ["verify-full", "verify-ca", "require"] {
         let line = refused(&to("localhost", port, &with(mode, "other.crt"))).await;
         assert!(line.contains("signed") && line.contains("other.crt"), "{mode}: {line}");
@@ -260,7 +260,7 @@ async fn a_root_certificate_that_cannot_be_read_is_named() {
 }
 
 #[tokio::test]
-async fn every_session_says_what_it_is_for_and_has_its_limits() {
+async fn every_session_is_named_after_its_purpose_and_has_timeouts() {
     let text = plain().conninfo("postgres");
     for (purpose, name, read_only) in [
         (Purpose::Stats, "pgwake/stats", "on"),
@@ -286,7 +286,7 @@ async fn every_session_says_what_it_is_for_and_has_its_limits() {
 }
 
 #[tokio::test]
-async fn a_lost_session_says_why_with_its_sqlstate() {
+async fn a_lost_session_reports_its_sqlstate() {
     let text = plain().conninfo("postgres");
     let session = open(&text).await.unwrap();
     let admin = support::connect(&text).await;
@@ -300,7 +300,7 @@ async fn a_lost_session_says_why_with_its_sqlstate() {
 }
 
 #[tokio::test]
-async fn a_statement_without_an_answer_is_given_up_at_its_deadline() {
+async fn an_unanswered_statement_fails_at_its_deadline() {
     let session = open(&plain().conninfo("postgres")).await.unwrap();
     let begin = Instant::now();
     let error = session.batch("select pg_sleep(60)", Duration::from_millis(100)).await.unwrap_err();

@@ -1,4 +1,4 @@
-//! Connection strings against real servers: files, sockets, several hosts, and a password that is typed.
+//! Connection strings against real servers: files, sockets, multiple hosts, and the password prompt.
 
 use crate::program;
 use crate::support;
@@ -12,7 +12,7 @@ use pgwake::demo::{Options, Server};
 use pgwake::postgres::{self, Conninfo, Error, Purpose, Session};
 use pgwake::text::quote_conninfo;
 
-/// The password that breaks URIs, files and shells.
+/// A password with characters that are special in URIs, password files and shells.
 const PASSWORD: &str = r"p@ss:w/ #%?\'";
 
 fn start(settings: &[(&str, &str)]) -> Server {
@@ -20,19 +20,19 @@ fn start(settings: &[(&str, &str)]) -> Server {
     Server::start(Options { password: Some(PASSWORD.to_owned()), settings, ..Options::default() }).unwrap()
 }
 
-/// It takes writes.
+/// A shared server that accepts writes.
 fn writable() -> &'static Server {
     static SERVER: OnceLock<Server> = OnceLock::new();
     SERVER.get_or_init(|| start(&[]))
 }
 
-/// It takes none.
+/// A shared server with `default_transaction_read_only` on.
 fn read_only() -> &'static Server {
     static SERVER: OnceLock<Server> = OnceLock::new();
     SERVER.get_or_init(|| start(&[("default_transaction_read_only", "on")]))
 }
 
-/// A port where nobody listens.
+/// A port that nothing listens on.
 fn closed() -> u16 {
     std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
@@ -56,7 +56,7 @@ fn encoded(text: &str) -> String {
 }
 
 #[tokio::test]
-async fn an_awkward_password_works_in_every_place_that_holds_one() {
+async fn a_password_with_special_characters_works_from_every_source() {
     let port = writable().port().to_string();
     let files = Files::new();
     let escaped = PASSWORD.replace('\\', r"\\").replace(':', r"\:");
@@ -86,7 +86,7 @@ async fn an_awkward_password_works_in_every_place_that_holds_one() {
 }
 
 #[tokio::test]
-async fn a_password_file_that_others_may_read_is_not_read_and_that_is_said() {
+async fn a_password_file_that_others_can_read_is_ignored_with_a_warning() {
     let port = writable().port();
     let files = Files::new();
     files.write(
@@ -107,7 +107,7 @@ async fn a_password_file_that_others_may_read_is_not_read_and_that_is_said() {
     let error = open(&conninfo).await.err().unwrap();
     assert!(matches!(error, Error::Connect { needs_password: true, .. }), "{error}");
     assert!(error.to_string().contains("PGPASSWORD"), "{error}");
-    // the program says it on its own line, and goes on
+    // pgwake prints the warning on its own line, and still tries to connect.
     let ran = program::run(&["status", &text], &[("PGPASSFILE", &format!("{home}/.pgpass"))], "");
     let lines: Vec<&str> = ran.err.lines().collect();
     assert!(
@@ -117,7 +117,7 @@ async fn a_password_file_that_others_may_read_is_not_read_and_that_is_said() {
     );
     assert_eq!((lines.len(), ran.code), (2, 1));
 
-    // a wrong password says where it came from
+    // The error for a wrong password says where the password came from.
     chmod(&files.path("home/.pgpass"), 0o600);
     let error = open(&resolve(&text.replace("127.0.0.1", "localhost"), &env).unwrap()).await.err().unwrap();
     let line = error.to_string();
@@ -125,7 +125,7 @@ async fn a_password_file_that_others_may_read_is_not_read_and_that_is_said() {
 }
 
 #[tokio::test]
-async fn a_service_gives_way_to_what_is_said_and_wins_over_the_environment() {
+async fn a_service_overrides_the_environment_but_not_explicit_settings() {
     let files = Files::new();
     files.write("home/.pg_service.conf", "[other]\nuser=o\n\n  [prod]\n# a word\nhost=a\nhost=late\nport=1\ndbname=lat\napplication_name=x y\n[next]\nhost=n\n");
     files.write("etc/pg_service.conf", "[prod]\nhost=wrong\n[only-here]\nhost=e\n");
@@ -182,7 +182,7 @@ async fn fails(text: &str) -> String {
 }
 
 #[tokio::test]
-async fn the_first_server_that_is_what_was_asked_for_is_taken() {
+async fn the_first_host_that_matches_target_session_attrs_is_used() {
     let (rw, ro) = (writable().port(), read_only().port());
     for (attrs, expected) in [("any", ro), ("read-write", rw), ("read-only", ro), ("primary", ro)] {
         let text = list(&[closed(), ro, rw], &format!("target_session_attrs={attrs}"));
@@ -192,7 +192,7 @@ async fn the_first_server_that_is_what_was_asked_for_is_taken() {
     assert!(line.contains("is read-only") && line.contains("refused"), "each says why: {line}");
     let line = fails(&list(&[rw], "target_session_attrs=standby")).await;
     assert!(line.contains("isn't a standby") && line.contains("add the other hosts"), "{line}");
-    // what a session asks for at its start counts, as in libpq
+    // As in libpq, the session's startup options count too.
     let line = fails(&list(
         &[rw],
         "target_session_attrs=read-write options='-c default_transaction_read_only=on'",
@@ -202,7 +202,7 @@ async fn the_first_server_that_is_what_was_asked_for_is_taken() {
 }
 
 #[tokio::test]
-async fn a_standby_is_told_from_its_primary() {
+async fn target_session_attrs_distinguishes_standby_and_primary() {
     let pair = support::standby::pair(&[]).await;
     let (primary, standby) = (pair.primary.port(), pair.standby.port());
     let password = support::PASSWORD.as_str();
@@ -218,7 +218,7 @@ async fn a_standby_is_told_from_its_primary() {
 }
 
 #[tokio::test]
-async fn a_black_hole_costs_its_time_limit_and_no_more() {
+async fn a_silent_host_is_skipped_after_connect_timeout() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let hole = silent.local_addr().unwrap().port();
     let begin = Instant::now();
@@ -231,7 +231,7 @@ async fn a_black_hole_costs_its_time_limit_and_no_more() {
 }
 
 #[tokio::test]
-async fn a_server_that_says_no_ends_the_search_as_in_libpq() {
+async fn after_a_rejected_password_no_other_host_is_tried() {
     let text =
         list(&[writable().port(), read_only().port()], "").replace(&quote_conninfo(PASSWORD), "wr0ng");
     let line = fails(&text).await;
@@ -250,7 +250,7 @@ async fn options_and_names_reach_the_server() {
 }
 
 #[test]
-fn the_checkup_says_what_was_said_by_whom_and_no_password() {
+fn doctor_shows_the_source_of_each_setting_and_hides_passwords() {
     let env = [("PGAPPNAME", "mine"), ("PGPASSWORD", PASSWORD)];
     for text in [bare(), bare().replace("127.0.0.1", "localhost hostaddr=127.0.0.2")] {
         let ran = program::run(&["doctor", "--json", &format!("{text} sslpassword=hunter3")], &env, "");
@@ -273,7 +273,7 @@ fn the_checkup_says_what_was_said_by_whom_and_no_password() {
     }
 }
 
-/// As arguments, without the password.
+/// A connection string for the writable server, without the password.
 fn bare() -> String {
     list(&[writable().port()], "").replace(&format!("password={}", quote_conninfo(PASSWORD)), "")
 }
@@ -308,7 +308,7 @@ fn a_missing_password_is_asked_for_once_and_not_shown() {
 }
 
 #[test]
-fn nobody_is_asked_where_nobody_can_answer_or_wants_to() {
+fn the_password_prompt_is_skipped_if_disabled_impossible_or_needless() {
     let mut screen = Screen::start(&["-w", "migrate", &bare()], &[], (120, 10));
     assert_eq!(screen.end().0, 1);
     let text = screen.wait_for("none was given");
@@ -319,7 +319,7 @@ fn nobody_is_asked_where_nobody_can_answer_or_wants_to() {
     let ran = program::run(&["--password", "migrate", &bare()], &[], PASSWORD);
     assert_eq!(ran.code, 2);
     assert!(ran.err.contains("--password") && ran.err.contains("PGPASSWORD"), "{}", ran.err);
-    // no question where none is needed
+    // There is no prompt if the server doesn't need a password.
     let socket = writable().conninfo("postgres");
     let mut screen = Screen::start(&["migrate", &socket], &[], (120, 10));
     assert_eq!(screen.end().0, 0);
@@ -327,7 +327,7 @@ fn nobody_is_asked_where_nobody_can_answer_or_wants_to() {
 }
 
 #[test]
-fn a_usage_error_of_a_connection_string_is_one_line_and_exit_code_two() {
+fn an_invalid_connection_string_prints_one_line_and_exits_with_2() {
     let uri = format!("postgres://postgres:{PASSWORD}@127.0.0.1:{}/postgres", writable().port());
     for text in [uri.as_str(), "sslmode=on", "hots=h", "host=a,b port=1,2,3", "service=nowhere"] {
         let ran = program::run(&["status", text], &[], "");

@@ -1,4 +1,4 @@
-//! Servers that change their minds: a primary that takes no writes any more, and a fail-over to another host.
+//! Servers that change while pgwake runs: a primary that becomes read-only, and a failover to another host.
 
 use crate::program;
 use crate::support;
@@ -17,14 +17,13 @@ fn status(text: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_primary_that_turns_read_only_is_noticed_in_whatever_way_it_was_turned_and_also_when_it_is_over()
-{
+async fn the_dashboard_notices_read_only_mode_being_turned_on_and_off() {
     let server = pgwake::demo::Server::start(crate::support::copied()).unwrap();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
     let mut screen = Screen::start(&[db.conninfo()], &[], (160, 40));
     screen.wait("nothing is amiss", |t| t.contains("healthy") && !t.contains("read only"));
-    // a session that writes all the same, as the provider's own
+    // This session can still write, like a hosting provider's admin session.
     let admin = db.connect().await;
     run(&admin, "set default_transaction_read_only = off").await;
     let name = &db.name;
@@ -51,7 +50,7 @@ async fn a_primary_that_turns_read_only_is_noticed_in_whatever_way_it_was_turned
             "{json}"
         );
         assert_eq!(json["server"]["role"], "primary");
-        // the figures are live all the same
+        // The figures can still be read.
         assert_eq!(json["queues"][0]["ready"]["value"], 0, "{json}");
         screen.press("n");
         screen.wait("nothing is sent", |t| t.contains("default_transaction") && !t.contains("enter: yes"));
@@ -63,7 +62,7 @@ async fn a_primary_that_turns_read_only_is_noticed_in_whatever_way_it_was_turned
     assert_eq!(screen.end().0, 0);
 }
 
-/// Both hosts of a pair, the standby named first, and what the server must be.
+/// A connection string with both hosts, the standby first. `attrs` is its `target_session_attrs`.
 fn both(pair: &Pair, db: &str, attrs: &str) -> String {
     let (one, two) = (&pair.standby, &pair.primary);
     format!(
@@ -76,7 +75,7 @@ fn both(pair: &Pair, db: &str, attrs: &str) -> String {
 }
 
 #[tokio::test]
-async fn after_a_fail_over_dashboard_and_work_find_the_new_primary_among_their_hosts_and_no_job_is_lost() {
+async fn dashboard_and_worker_follow_a_failover_without_losing_jobs() {
     let mut pair = pair(&[]).await;
     let db = database_on(&pair.primary).await;
     assert_eq!(program::run(&["migrate", &pair.primary.conninfo(&db.name), "--scratch"], &[], "").code, 0);
@@ -110,7 +109,7 @@ async fn after_a_fail_over_dashboard_and_work_find_the_new_primary_among_their_h
     })
     .await;
     assert_eq!(number(&second, "select max(attempts)::bigint from pgwake.jobs").await, 1);
-    // nobody is left at the other place, and one of each kind is here
+    // The reconnects left no extra sessions on the new primary.
     let sessions = "select count(*) from pg_stat_activity where application_name like 'pgwake/%' and pid <> pg_backend_pid()";
     wait_until("as many sessions as ever", DEADLINE, async || {
         (number(&second, sessions).await <= 6).then_some(())
@@ -123,7 +122,7 @@ async fn after_a_fail_over_dashboard_and_work_find_the_new_primary_among_their_h
 }
 
 #[tokio::test]
-async fn where_no_host_takes_writes_it_says_of_each_what_it_is() {
+async fn without_a_writable_host_the_error_says_the_standby_is_read_only() {
     let mut pair = pair(&[]).await;
     let db = database_on(&pair.primary).await;
     assert_eq!(program::run(&["migrate", &pair.primary.conninfo(&db.name)], &[], "").code, 0);
@@ -132,13 +131,13 @@ async fn where_no_host_takes_writes_it_says_of_each_what_it_is() {
     let ran = program::run(&["status", &both(&pair, &db.name, "read-write")], &[], "");
     assert_eq!((ran.code, ran.err.trim_end().lines().count()), (1, 1), "{}", ran.err);
     assert!(ran.err.contains("the server is read-only") && ran.err.contains("read-write"), "{}", ran.err);
-    // and where any will do, the standby does
+    // With `any`, the standby is accepted.
     let json = status(&both(&pair, &db.name, "any"));
     assert_eq!(json["server"]["role"], "standby");
 }
 
 #[tokio::test]
-async fn a_queue_that_is_missing_when_a_session_begins_is_found_when_it_is_back() {
+async fn a_queue_that_is_missing_at_reconnect_is_found_when_it_returns() {
     let db = support::database().await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
     let admin = db.connect().await;

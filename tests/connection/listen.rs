@@ -1,4 +1,4 @@
-//! The listen session: proven before it counts, every loss told, and back by itself.
+//! The LISTEN session: it's verified before it counts as up, reports every loss, and reconnects by itself.
 
 use crate::support;
 use std::time::{Duration, Instant};
@@ -23,13 +23,13 @@ async fn terminate(client: &tokio_postgres::Client, pid: i32) {
     assert_eq!(ask(client, &format!("select pg_terminate_backend({pid})")).await.unwrap(), "true");
 }
 
-/// As it arrives without a due time in its payload.
+/// The wake-up for a notification whose payload has no due time.
 fn wake(channel: &str) -> Wake {
     Wake { is_due_unknown: true, ..Wake::new(channel, 1) }
 }
 
 #[tokio::test]
-async fn it_is_up_only_when_listen_is_committed_and_proven() {
+async fn the_listener_is_up_only_after_listen_is_committed_and_verified() {
     let db = database().await;
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let proxy = Proxy::before(socket, b"listen \"work\"", |_| ());
@@ -55,10 +55,10 @@ async fn it_is_up_only_when_listen_is_committed_and_proven() {
 }
 
 #[tokio::test]
-async fn a_listen_that_is_accepted_but_not_there_is_told_as_deaf() {
+async fn a_listen_that_succeeds_without_effect_is_reported_as_deaf() {
     let db = database().await;
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
-    // as a transaction pooler: LISTEN runs somewhere, but not on this session
+    // Comment out the LISTEN. As behind a transaction pooler, it succeeds, but this session isn't listening.
     let proxy = Proxy::before(socket, b"listen \"work\"", |bytes| {
         let at = bytes.windows(6).position(|w| w == b"listen").unwrap();
         bytes[at..at + 2].copy_from_slice(b"--");
@@ -111,7 +111,7 @@ async fn without_a_channel_nothing_is_opened() {
 }
 
 #[tokio::test]
-async fn a_terminated_backend_is_a_loss_with_its_sqlstate_and_a_new_session_follows() {
+async fn a_terminated_listener_reports_the_sqlstate_and_reconnects() {
     let db = database().await;
     let (mut listening, first) = Listening::up(config(db.conninfo(), &["work"])).await;
     let client = db.connect().await;
@@ -140,12 +140,12 @@ async fn a_terminated_backend_is_a_loss_with_its_sqlstate_and_a_new_session_foll
 }
 
 #[tokio::test]
-async fn killed_20_times_it_counts_20_losses_and_one_session_is_left() {
+async fn a_listener_killed_20_times_reports_20_losses_and_leaks_no_session() {
     let db = database().await;
     let (mut listening, mut up) = Listening::up(config(db.conninfo(), &["work"])).await;
     let client = db.connect().await;
     for n in 2..=21 {
-        // Each has lived for a while: what happens to sessions that end as they begin is another test.
+        // Let each session live for a while. Another test covers sessions that end right after they start.
         tokio::time::sleep(Duration::from_millis(550)).await;
         terminate(&client, up.pid).await;
         up = listening.generation(n).await;
@@ -167,9 +167,9 @@ async fn killed_20_times_it_counts_20_losses_and_one_session_is_left() {
     .await;
 }
 
-/// As by a proxy that lets every session in and throws it out again.
+/// Simulates a proxy that accepts every session and closes it right away.
 #[tokio::test]
-async fn sessions_that_end_as_soon_as_they_begin_are_opened_with_growing_pauses() {
+async fn the_listener_backs_off_when_its_sessions_end_immediately() {
     let db = database().await;
     let (mut listening, mut up) = Listening::up(config(db.conninfo(), &["work"])).await;
     let client = db.connect().await;
@@ -178,12 +178,12 @@ async fn sessions_that_end_as_soon_as_they_begin_are_opened_with_growing_pauses(
         terminate(&client, up.pid).await;
         up = listening.generation(n).await;
     }
-    // 0.2 + 0.4 + 0.8 + 1.6 s, less what a busy machine may have let the sessions live.
+    // The pauses are 0.2 + 0.4 + 0.8 + 1.6 s. Expect less, because on a busy machine a session may live longer.
     assert!(began.elapsed() >= Duration::from_millis(1400), "{:?}", began.elapsed());
 }
 
 #[tokio::test]
-async fn a_frozen_backend_is_found_by_the_heartbeat_and_its_session_is_let_go() {
+async fn the_heartbeat_detects_a_frozen_backend_and_replaces_the_session() {
     let db = database().await;
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let proxy = Proxy::before(socket, b"listen \"work\"", |_| ());
@@ -194,7 +194,7 @@ async fn a_frozen_backend_is_found_by_the_heartbeat_and_its_session_is_let_go() 
     let downs = listening.told.downs();
     assert_eq!(downs.len(), 1, "{downs:?}");
     assert!(downs[0].sqlstate.is_none() && downs[0].message.contains("heartbeat unanswered"), "{downs:?}");
-    // the old one still says nothing, and is not waited for
+    // The listener closes the old connection without waiting for the frozen backend.
     wait_until("one connection is left", DEADLINE, async || (proxy.open() == 1).then_some(())).await;
     let client = db.connect().await;
     let mut wakes = listening.listener.wakes();
@@ -208,7 +208,7 @@ async fn a_quiet_session_passes_its_heartbeats() {
     let db = database().await;
     let (listening, up) = Listening::up(quick(config(db.conninfo(), &["work"]))).await;
     let client = db.connect().await;
-    // ten answers later it is still the same session
+    // After ten heartbeats it's still the same session.
     let beats = format!("select query_start from pg_stat_activity where pid = {}", up.pid);
     let mut seen = std::collections::BTreeSet::new();
     wait_until("ten heartbeats", DEADLINE, async || {
@@ -220,7 +220,7 @@ async fn a_quiet_session_passes_its_heartbeats() {
 }
 
 #[tokio::test]
-async fn while_the_server_is_away_it_tries_again_with_growing_pauses_and_comes_back() {
+async fn the_listener_retries_with_backoff_until_the_server_is_back() {
     let mut server = Server::start(copied()).unwrap();
     let (mut listening, _) = Listening::up(config(&server.conninfo("postgres"), &["work"])).await;
     server.stop_only(Halt::Fast).unwrap();
@@ -251,7 +251,7 @@ async fn while_the_server_is_away_it_tries_again_with_growing_pauses_and_comes_b
     assert_eq!(timeout(DEADLINE, wakes.recv()).await.unwrap().unwrap(), wake("work"));
     assert_eq!(listening.told.downs().len(), 1, "one loss, however many attempts");
 
-    // the next loss begins anew
+    // After the next loss, the backoff starts over.
     let before = listening.told.listens().len();
     server.stop_only(Halt::Immediate).unwrap();
     let retry =
@@ -261,7 +261,7 @@ async fn while_the_server_is_away_it_tries_again_with_growing_pauses_and_comes_b
 }
 
 #[tokio::test]
-async fn a_server_that_is_not_there_yet_is_waited_for() {
+async fn the_listener_waits_for_a_server_that_has_not_started_yet() {
     let mut server = Server::start(copied()).unwrap();
     let conninfo = server.conninfo("postgres");
     server.stop_only(Halt::Fast).unwrap();
@@ -276,7 +276,7 @@ async fn a_server_that_is_not_there_yet_is_waited_for() {
 }
 
 #[tokio::test]
-async fn a_hundred_thousand_notifications_that_nobody_reads_are_counts() {
+async fn a_flood_of_unread_notifications_is_counted_but_not_buffered() {
     let db = database().await;
     let (listening, _) = Listening::up(config(db.conninfo(), &["work", "other"])).await;
     let mut unread = listening.listener.wakes();
@@ -296,7 +296,7 @@ async fn a_hundred_thousand_notifications_that_nobody_reads_are_counts() {
 }
 
 #[tokio::test]
-async fn an_idle_session_timeout_of_the_role_does_not_end_it() {
+async fn the_listener_survives_an_idle_session_timeout_set_on_its_role() {
     let db = database().await;
     let admin = db.connect().await;
     run(
@@ -309,7 +309,7 @@ async fn an_idle_session_timeout_of_the_role_does_not_end_it() {
     .await;
     let text = db.conninfo().replace("user=postgres", &format!("user=idle_{}", db.name));
     let (listening, up) = Listening::up(config(&text, &["work"])).await;
-    // an ordinary session of the role, begun later, is ended by it
+    // The timeout ends an ordinary session of the same role, even though it started later.
     let other = connect(&text).await;
     wait_until("the timeout strikes", DEADLINE, async || other.is_closed().then_some(())).await;
     assert!(matches!(listening.now(), ListenState::Up { generation: 1, .. }));
@@ -321,7 +321,7 @@ async fn an_idle_session_timeout_of_the_role_does_not_end_it() {
 }
 
 #[tokio::test]
-async fn it_is_never_in_a_transaction() {
+async fn the_listener_is_never_in_a_transaction() {
     let db = database().await;
     let (_listening, up) = Listening::up(config(db.conninfo(), &["work"])).await;
     let client = db.connect().await;
@@ -336,7 +336,7 @@ async fn it_is_never_in_a_transaction() {
 }
 
 #[tokio::test]
-async fn a_payload_that_is_too_long_for_a_hint_is_reported_with_its_length_only() {
+async fn an_oversized_payload_is_reported_by_its_length_only() {
     let db = database().await;
     let mut listening = Listening::start(config(db.conninfo(), &["work"]));
     listening.generation(1).await;

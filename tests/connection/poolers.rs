@@ -1,4 +1,4 @@
-//! pgwake through a real PgBouncer: what works, and what is found out and said.
+//! pgwake through a real PgBouncer: what works, and how pgwake detects and reports what doesn't.
 
 use crate::program;
 use crate::support;
@@ -32,7 +32,7 @@ fn finding(conninfo: &str, check: &str) -> Value {
 }
 
 #[tokio::test]
-async fn the_doctor_tells_a_pooler_in_transaction_mode_from_one_in_session_mode() {
+async fn doctor_distinguishes_transaction_pooling_from_session_pooling() {
     let server = server();
     let db = database_on(&server).await;
     let session = Pooler::start(&server, "session").await;
@@ -47,14 +47,14 @@ async fn the_doctor_tells_a_pooler_in_transaction_mode_from_one_in_session_mode(
         assert!(finding(&past, "pooler")["found"].to_string().contains("in session mode"));
         assert!(finding(db.conninfo(), "pooler")["found"].to_string().contains("none"));
     }
-    // in statement mode nothing works, and that is one failure with the pooler's own words
+    // Nothing works in statement mode. The connection check fails and quotes the pooler's error.
     let statement = Pooler::start(&server, "statement").await;
     let connection = finding(&statement.conninfo(&db.name), "connection");
     assert_eq!(connection["standing"], "fail");
     assert!(connection["found"].to_string().contains("statement pooling mode"), "{connection}");
 }
 
-/// What a client finds that an application might be: in each of the backends of the pooler.
+/// The session settings and LISTEN channels that an application would inherit from the pooler's backend.
 async fn left_behind(conninfo: &str) -> Vec<String> {
     let client = support::connect(conninfo).await;
     let sql = "select name || ' = ' || setting from pg_settings
@@ -65,11 +65,11 @@ async fn left_behind(conninfo: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn nothing_of_ours_is_left_with_a_backend_that_goes_to_an_application_next() {
+async fn no_setting_or_listen_leaks_into_a_pooled_backend() {
     let server = server();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
-    // one that refuses start-up options, and one that swallows them
+    // The first pooler refuses startup options, and the second ignores them.
     for more in ["", "ignore_startup_parameters = options\n"] {
         let pooler = Pooler::with(&server, "transaction", &format!("{more}default_pool_size = 1\n")).await;
         let text = pooler.conninfo(&db.name);
@@ -100,7 +100,7 @@ async fn nothing_of_ours_is_left_with_a_backend_that_goes_to_an_application_next
 }
 
 #[tokio::test]
-async fn what_reads_only_and_within_limits_does_so_through_a_pooler_too() {
+async fn read_only_mode_and_timeouts_also_apply_through_a_pooler() {
     let server = server();
     let db = database_on(&server).await;
     let pooler = Pooler::start(&server, "transaction").await;
@@ -114,7 +114,7 @@ async fn what_reads_only_and_within_limits_does_so_through_a_pooler_too() {
     session.set(&[("statement_timeout", "50")]).await.unwrap();
     let slow = session.query("select pg_sleep(30)", &[]).await.unwrap_err();
     assert_eq!(slow.sqlstate(), Some("57014"));
-    // and the next statement is well again
+    // The next statement works again.
     assert_eq!(session.query("select 1", &[]).await.unwrap().len(), 1);
     let direct =
         pgwake::postgres::Options { conninfo: Some(db.conninfo().to_owned()), ..Default::default() };
@@ -123,7 +123,7 @@ async fn what_reads_only_and_within_limits_does_so_through_a_pooler_too() {
 }
 
 #[tokio::test]
-async fn through_transaction_mode_a_deaf_listener_is_found_out_within_ten_seconds_and_figures_stay_live() {
+async fn with_transaction_pooling_the_dashboard_switches_to_polling_within_10_s() {
     let server = server();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
@@ -135,14 +135,13 @@ async fn through_transaction_mode_a_deaf_listener_is_found_out_within_ten_second
     let client = db.connect().await;
     sql(&client, "select pgwake.enqueue('mail', '{}') from generate_series(1, 12)").await;
     screen.wait("what has arrived", |t| t.contains("12 ready") || t.contains("ready 12"));
-    // it is said that only polling is left, and why
+    // The dashboard reports that it only polls, and not that it lost the listener.
     let text = screen.text();
     assert!(text.contains("polling only") && !text.contains("listener lost"), "{text}");
 }
 
 #[tokio::test]
-async fn a_listener_that_is_alone_behind_a_pooler_and_gets_the_same_backend_each_time_is_deaf_all_the_same()
-{
+async fn a_pooled_listener_is_deaf_even_if_it_always_gets_the_same_backend() {
     let server = server();
     let db = database_on(&server).await;
     let pooler = Pooler::start(&server, "transaction").await;
@@ -155,7 +154,7 @@ async fn a_listener_that_is_alone_behind_a_pooler_and_gets_the_same_backend_each
 }
 
 #[tokio::test]
-async fn work_is_done_through_either_mode_each_job_once_without_an_error_about_statements() {
+async fn workers_run_each_job_once_with_transaction_or_session_pooling() {
     let server = server();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
@@ -203,13 +202,13 @@ async fn work_is_done_through_either_mode_each_job_once_without_an_error_about_s
 }
 
 #[tokio::test]
-async fn past_a_pooler_the_listen_session_has_a_place_of_its_own_and_wakeups_arrive() {
+async fn a_listen_session_that_bypasses_the_pooler_receives_wakeups() {
     let server = server();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
     let pooler = Pooler::start(&server, "transaction").await;
     let through = pooler.conninfo(&db.name);
-    // what is not named is as for the others: user and database
+    // The user and the database come from the main connection string.
     let direct = format!("host={} port={}", server.socket_dir().display(), server.port());
     let mut screen = Screen::start(&[&through, "--listen", &direct], &[], (140, 36));
     screen.wait("it listens", |t| t.contains("● listening") && !t.contains("polling only"));
@@ -241,8 +240,8 @@ async fn past_a_pooler_the_listen_session_has_a_place_of_its_own_and_wakeups_arr
         })
         .await;
     };
-    // One after the other, and none is found by the fallback scan. What a drain still finds at its end goes by the
-    // drain's reason, so the first ones prove nothing.
+    // Enqueue one job at a time. The fallback scan is too rare to find any. A job that arrives during a scan counts
+    // under that scan's reason, so the first few may not count as found by a wake-up.
     let mut asked = 0;
     support::wait_until("jobs are found by their wake-ups", support::DEADLINE, async || {
         sql(&client, "select pgwake.enqueue('mail', '{}')").await;
@@ -267,7 +266,7 @@ async fn past_a_pooler_the_listen_session_has_a_place_of_its_own_and_wakeups_arr
 }
 
 #[tokio::test]
-async fn a_listen_session_that_leads_elsewhere_is_deaf_and_says_where_it_is() {
+async fn a_listener_on_the_wrong_database_or_server_is_reported_as_deaf() {
     let server = server();
     let (db, other) = (database_on(&server).await, database_on(&server).await);
     let elsewhere = Server::start(copied()).unwrap();
@@ -288,7 +287,7 @@ async fn a_listen_session_that_leads_elsewhere_is_deaf_and_says_where_it_is() {
             "{told:?}"
         );
     }
-    // a role without any grant can tell, too
+    // The check also works for a role without any privileges.
     sql(&db.connect().await, "create role nobody_much login").await;
     let plain = |text: &str| text.replace("user=postgres", "user=nobody_much");
     Listening::up(listen_config(&plain(db.conninfo()), &plain(db.conninfo()))).await;

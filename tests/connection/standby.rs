@@ -1,4 +1,4 @@
-//! pgwake and real standbys: what they hold back at their primary, and what can be seen on one.
+//! Real standbys: the WAL and dead rows that they make the primary keep, and what pgwake shows on a standby.
 
 use crate::program;
 use crate::program::Screen;
@@ -31,7 +31,7 @@ fn status(text: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_slot_that_nobody_reads_is_named_with_the_log_that_it_keeps() {
+async fn an_unused_slot_is_reported_with_the_wal_it_retains() {
     let (mut pair, db) = queues(&[]).await;
     let read = vacuum_blockers(&pair.primary.conninfo(&db)).await;
     assert!(
@@ -62,7 +62,7 @@ async fn a_slot_that_nobody_reads_is_named_with_the_log_that_it_keeps() {
 }
 
 #[tokio::test]
-async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its_slot_and_its_age() {
+async fn an_old_snapshot_on_a_standby_is_reported_with_its_slot_and_age() {
     let (pair, db) = queues(&[("hot_standby_feedback", "on")]).await;
     let reader = connect(&pair.standby.conninfo(&db)).await;
     run(&reader, "begin isolation level repeatable read; select count(*) from pgwake.jobs").await;
@@ -74,7 +74,7 @@ async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its
     })
     .await;
     assert_eq!((held.name.as_str(), held.about.as_str()), (NAME, "physical, read"));
-    // what it holds follows the query: with its end it lets go
+    // When the query's transaction ends, the slot stops holding back old rows.
     run(&reader, "commit").await;
     wait_until("it lets go", DEADLINE, async || {
         run(&writer, "select pg_current_xact_id()").await;
@@ -85,7 +85,7 @@ async fn a_query_on_a_standby_that_holds_old_rows_at_the_primary_is_named_by_its
 }
 
 #[tokio::test]
-async fn on_a_standby_rows_are_live_what_only_the_primary_knows_is_unknown_and_nothing_can_be_done() {
+async fn a_standby_shows_live_rows_but_no_primary_figures_and_refuses_changes() {
     let (pair, db) = queues(&[]).await;
     let writer = connect(&pair.primary.conninfo(&db)).await;
     run(&writer, "select pgwake.enqueue('mail', '{}') from generate_series(1, 7)").await;
@@ -143,7 +143,7 @@ async fn on_a_standby_rows_are_live_what_only_the_primary_knows_is_unknown_and_n
 }
 
 #[tokio::test]
-async fn a_standby_whose_primary_is_away_says_how_old_its_rows_are() {
+async fn a_standby_whose_primary_is_down_shows_how_far_behind_it_is() {
     let (mut pair, db) = queues(&[]).await;
     pair.primary.stop_only(Halt::Fast).unwrap();
     let json = wait_until("it is behind", DEADLINE, async || {
@@ -163,7 +163,7 @@ async fn a_standby_whose_primary_is_away_says_how_old_its_rows_are() {
 }
 
 #[tokio::test]
-async fn a_promotion_is_noticed_by_the_running_dashboard_and_gives_the_actions_back() {
+async fn the_dashboard_notices_a_promotion_and_allows_operations_again() {
     let (mut pair, db) = queues(&[]).await;
     let mut screen = Screen::start(&[&pair.standby.conninfo(&db)], &[], (160, 40));
     screen.wait("a standby", |t| t.contains("STANDBY") && t.contains("read only"));

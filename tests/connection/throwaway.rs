@@ -1,4 +1,4 @@
-//! The throwaway server: it starts, it can be mistreated, and nothing of it is left.
+//! The throwaway server: it starts, it can be crashed or frozen, and it leaves nothing behind.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
@@ -18,7 +18,7 @@ fn start() -> Server {
 }
 
 fn lives(pid: u32) -> bool {
-    // A zombie has a number, but no life in it.
+    // A zombie still has a pid, but doesn't count as alive.
     let zombie = fs::read_to_string(format!("/proc/{pid}/stat"))
         .is_ok_and(|stat| stat.rsplit(')').next().unwrap_or_default().trim_start().starts_with('Z'));
     !zombie && test_kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap()).is_ok()
@@ -41,7 +41,7 @@ async fn every_test_gets_a_fresh_database_on_one_server() {
 }
 
 #[tokio::test]
-async fn it_answers_on_its_socket_and_on_nothing_else() {
+async fn the_server_listens_only_on_its_unix_socket() {
     let server = start();
     let client = connect(&server.conninfo("postgres")).await;
     assert_eq!(ask(&client, "current_setting('listen_addresses')").await, "");
@@ -51,7 +51,7 @@ async fn it_answers_on_its_socket_and_on_nothing_else() {
 }
 
 #[test]
-fn its_folder_is_closed_to_everybody_else() {
+fn only_the_owner_can_access_the_server_folder() {
     let server = start();
     for dir in [server.folder().to_owned(), server.socket_dir(), server.folder().join("data")] {
         let mode = fs::metadata(&dir).unwrap().permissions().mode();
@@ -62,7 +62,7 @@ fn its_folder_is_closed_to_everybody_else() {
 }
 
 #[tokio::test]
-async fn over_tcp_it_asks_for_a_password() {
+async fn tcp_connections_need_a_password() {
     let server = on_tcp(Options::default());
     let conninfo = tcp_conninfo(&server, "postgres");
     assert_eq!(ask(&connect(&conninfo).await, "current_setting('listen_addresses')").await, "127.0.0.1");
@@ -72,7 +72,7 @@ async fn over_tcp_it_asks_for_a_password() {
 }
 
 #[test]
-fn a_port_that_was_taken_meanwhile_is_told_and_the_server_can_start_later() {
+fn a_port_in_use_is_reported_and_the_server_can_start_later() {
     let mut server = on_tcp(Options::default());
     server.stop_only(Halt::Fast).unwrap();
     let thief = std::net::TcpListener::bind(("127.0.0.1", server.port())).unwrap();
@@ -101,7 +101,7 @@ async fn two_servers_live_side_by_side() {
 }
 
 #[tokio::test]
-async fn it_starts_again_with_its_data_after_a_stop_and_after_a_crash() {
+async fn the_server_keeps_its_data_after_a_stop_and_after_a_crash() {
     let mut server = start();
     let conninfo = server.conninfo("postgres");
     connect(&conninfo).await.batch_execute("CREATE TABLE kept AS SELECT 1 AS n").await.unwrap();
@@ -125,7 +125,7 @@ async fn it_starts_again_with_its_data_after_a_stop_and_after_a_crash() {
 
 #[tokio::test]
 #[cfg(target_os = "linux")]
-async fn a_frozen_backend_says_nothing_until_it_is_thawed() {
+async fn a_frozen_backend_does_not_answer_until_it_is_thawed() {
     let server = start();
     let client = connect(&server.conninfo("postgres")).await;
     let watcher = connect(&server.conninfo("postgres")).await;
@@ -163,7 +163,7 @@ fn only_its_own_backends_can_be_frozen() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn as_root_it_runs_as_somebody_else_with_nothing_of_roots() {
+fn a_server_started_by_root_runs_as_another_user_and_inherits_nothing() {
     let server = start();
     let status = fs::read_to_string(format!("/proc/{}/status", server.pid().unwrap())).unwrap();
     let field = |name: &str| {
@@ -174,7 +174,7 @@ fn as_root_it_runs_as_somebody_else_with_nothing_of_roots() {
     if rustix::process::geteuid().is_root() {
         assert!(field("Groups:").is_empty(), "{status}");
         for pid in [server.pid().unwrap(), reaper_pid(&server)] {
-            // in root's session it could type into root's terminal
+            // A process in root's session could inject input into root's terminal.
             let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
             let session = stat.rsplit(')').next().unwrap().split_whitespace().nth(3).unwrap();
             assert_eq!(session, pid.to_string(), "{stat}");
@@ -185,7 +185,7 @@ fn as_root_it_runs_as_somebody_else_with_nothing_of_roots() {
 }
 
 #[test]
-fn a_setting_it_does_not_know_is_told_in_one_line_and_leaves_nothing() {
+fn an_unknown_or_invalid_setting_is_named_in_the_error() {
     let settings = vec![("no_such_setting".to_owned(), "it's".to_owned())];
     let line = Server::start(Options { settings, ..Options::default() }).unwrap_err().to_string();
     assert!(line.contains("no_such_setting") && !line.contains('\n'), "{line}");
@@ -195,7 +195,7 @@ fn a_setting_it_does_not_know_is_told_in_one_line_and_leaves_nothing() {
 }
 
 #[test]
-fn without_binaries_it_names_the_package_in_one_line() {
+fn without_binaries_the_error_names_the_package_to_install() {
     let empty = tempfile::tempdir().unwrap();
     let pg_bin = Some(empty.path().to_owned());
     let line = Server::start(Options { pg_bin, ..Options::default() }).unwrap_err().to_string();
@@ -204,7 +204,7 @@ fn without_binaries_it_names_the_package_in_one_line() {
 }
 
 #[test]
-fn stopping_and_dropping_it_leave_nothing() {
+fn stopping_or_dropping_the_server_leaves_nothing_behind() {
     for stop in [|server: Server| server.stop().unwrap(), |server: Server| drop(server)] {
         let server = start();
         let (postmaster, reaper) = (server.pid().unwrap(), reaper_pid(&server));
@@ -216,7 +216,7 @@ fn stopping_and_dropping_it_leave_nothing() {
 }
 
 #[test]
-fn without_its_reaper_it_leaves_nothing_either() {
+fn dropping_the_server_removes_its_folder_even_if_the_reaper_died() {
     let server = start();
     let (reaper, folder) = (reaper_pid(&server), server.folder().to_owned());
     let reaper = Pid::from_raw(i32::try_from(reaper).unwrap()).unwrap();
@@ -236,7 +236,7 @@ async fn after_sigkill_nothing_is_left() {
 }
 
 #[tokio::test]
-async fn after_sigkill_a_frozen_backend_does_not_keep_it_alive() {
+async fn after_sigkill_a_frozen_backend_does_not_keep_the_server_alive() {
     let (mut holder, held) = Held::by("a_server_is_held_until_the_end");
     let client = connect(&held.conninfo).await;
     let pid = backend_pid(&client).await;
@@ -249,9 +249,9 @@ async fn after_sigkill_a_frozen_backend_does_not_keep_it_alive() {
 }
 
 #[tokio::test]
-async fn sigkill_while_the_cluster_is_being_made_leaves_nothing() {
+async fn sigkill_during_initdb_leaves_nothing_behind() {
     let temp = tempfile::tempdir_in("/tmp").unwrap();
-    // another user has to be able to work there, if we are root
+    // If we are root, the server runs as another user, who needs to write there.
     fs::set_permissions(temp.path(), fs::Permissions::from_mode(0o1777)).unwrap();
     let entries = || fs::read_dir(temp.path()).unwrap().map(|e| e.unwrap().path()).collect::<Vec<_>>();
     let mut holder = helper("a_server_is_held_until_the_end").env("TMPDIR", temp.path()).spawn().unwrap();
@@ -265,14 +265,14 @@ async fn sigkill_while_the_cluster_is_being_made_leaves_nothing() {
 #[tokio::test]
 async fn an_exit_without_destructors_leaves_nothing() {
     let (mut holder, held) = Held::by("a_server_is_held_until_the_end");
-    // the end of its input is its sign to leave by `process::exit`
+    // Closing its stdin makes the helper call `process::exit`.
     drop(holder.stdin.take());
     assert!(holder.wait().unwrap().success());
     wait_until("the reaper cleans up", DEADLINE, async || held.is_gone().then_some(())).await;
 }
 
 #[tokio::test]
-async fn the_reaper_is_deaf_to_the_signals_of_a_terminal() {
+async fn the_reaper_ignores_sighup_sigint_and_sigterm() {
     use rustix::process::{Signal, kill_process};
     let (mut holder, held) = Held::by("a_server_is_held_until_the_end");
     let reaper = Pid::from_raw(i32::try_from(held.reaper).unwrap()).unwrap();
@@ -285,9 +285,9 @@ async fn the_reaper_is_deaf_to_the_signals_of_a_terminal() {
     wait_until("the reaper cleans up", DEADLINE, async || held.is_gone().then_some(())).await;
 }
 
-/// The version matrix names one; without it, the first of PATH is the one.
+/// The version matrix sets `TEST_PG_MAJOR`. Without it, the tests use the first server in `PATH`.
 #[tokio::test]
-async fn the_server_that_is_tested_on_is_the_one_that_was_asked_for() {
+async fn the_tests_run_on_the_requested_postgresql_version() {
     let server = start();
     let client = connect(&server.conninfo("postgres")).await;
     let row =
@@ -299,7 +299,7 @@ async fn the_server_that_is_tested_on_is_the_one_that_was_asked_for() {
     }
 }
 
-/// One of the helpers below, to run in a process of its own.
+/// A command that runs the ignored test `name` in a separate process.
 fn helper(name: &str) -> Command {
     let mut command = Command::new(env::current_exe().unwrap());
     command.args(["--exact", &format!("throwaway::{name}"), "--ignored", "--nocapture"]).env(HELPER, "yes");
@@ -307,7 +307,7 @@ fn helper(name: &str) -> Command {
     command
 }
 
-/// What another process holds.
+/// A server that a helper process has started.
 struct Held {
     postmaster: u32,
     reaper: u32,
@@ -316,7 +316,7 @@ struct Held {
 }
 
 impl Held {
-    /// Runs one of the helpers below in a process of its own.
+    /// Runs the ignored test `helper` in a separate process, and waits until its server is up.
     fn by(helper: &str) -> (std::process::Child, Self) {
         let mut holder = self::helper(helper).spawn().unwrap();
         let lines = BufReader::new(holder.stdout.take().unwrap()).lines();

@@ -1,4 +1,4 @@
-//! TLS does what its sslmode says, on real servers, with certificates made here.
+//! TLS follows sslmode. These tests use real servers and generated certificates.
 
 use crate::program;
 use crate::support;
@@ -12,7 +12,7 @@ use pgwake::postgres::{Conninfo, Error, Purpose, Session};
 
 const PASSWORD: &str = "s3cr3t-pa55";
 
-/// Who gets in how; the rest with a password, encrypted or not.
+/// The server's `pg_hba.conf`. Roles without a rule of their own log in with a password, with or without TLS.
 const HBA: &str = "local all all trust
 hostssl all only_tls all scram-sha-256
 hostnossl all only_plain all scram-sha-256
@@ -91,7 +91,7 @@ async fn open(text: &str) -> Result<Session, Error> {
     Session::connect(&conninfo(text), Purpose::Command).await
 }
 
-/// Whether the session that is let in is encrypted, and the version of TLS.
+/// Expects the connection to succeed. Returns its TLS version, or `None` if it isn't encrypted.
 async fn let_in(text: &str) -> Option<String> {
     let session = open(text).await.unwrap_or_else(|e| panic!("{text}: {e}"));
     let sql = "select version from pg_stat_ssl where pid = pg_backend_pid()";
@@ -106,7 +106,7 @@ async fn refused(text: &str) -> String {
 }
 
 #[tokio::test]
-async fn allow_encrypts_where_it_must_and_prefer_where_it_can() {
+async fn allow_encrypts_only_if_required_and_prefer_whenever_possible() {
     let port = secure().port;
     for (mode, user, encrypted) in [
         ("allow", "postgres", false),
@@ -123,13 +123,13 @@ async fn allow_encrypts_where_it_must_and_prefer_where_it_can() {
         let line = refused(&to(port, user, &format!("sslmode={mode}"))).await;
         assert!(line.contains("28000") && line.contains("pg_hba.conf"), "{line}");
     }
-    // both ways fail: what each said
+    // If both attempts fail, the error gives both reasons.
     let line = refused(&to(port, "only_tls", "sslmode=prefer password=wr0ng")).await;
     assert!(line.contains("with TLS: ") && line.contains("without TLS: "), "{line}");
 }
 
 #[tokio::test]
-async fn a_name_may_be_an_address_and_an_address_may_have_another_name() {
+async fn verify_full_matches_host_against_dns_names_and_ip_addresses() {
     let s = secure();
     let full = format!("sslmode=verify-full sslrootcert={}", s.root);
     for hosts in ["host=127.0.0.1", "host=localhost", "host=localhost hostaddr=127.0.0.1"] {
@@ -138,7 +138,7 @@ async fn a_name_may_be_an_address_and_an_address_may_have_another_name() {
     let line =
         refused(&to(s.port, "postgres", &format!("host=db.example hostaddr=127.0.0.1 {full}"))).await;
     assert!(line.contains("db.example") && line.contains("not valid for name"), "{line}");
-    // the common name counts for nothing where there are names of the modern kind
+    // The common name is ignored if the certificate has subject alternative names.
     let line =
         refused(&to(s.port, "postgres", &format!("host=wrong.example hostaddr=127.0.0.1 {full}"))).await;
     assert!(line.contains("not valid for name"), "{line}");
@@ -149,7 +149,7 @@ async fn a_name_may_be_an_address_and_an_address_may_have_another_name() {
 }
 
 #[tokio::test]
-async fn the_root_certificate_at_its_usual_place_makes_require_check() {
+async fn require_verifies_the_chain_if_the_default_root_certificate_exists() {
     let s = secure();
     let home = |root: &str| {
         let files = Files::new();
@@ -182,7 +182,7 @@ async fn the_root_certificate_at_its_usual_place_makes_require_check() {
 }
 
 #[tokio::test]
-async fn what_has_run_out_or_was_withdrawn_is_refused() {
+async fn expired_and_revoked_certificates_are_refused() {
     let authority = Authority::new("ca");
     let names = Wanted { common_name: "localhost", dns: &["localhost"], ..Wanted::default() };
     let files = Files::new();
@@ -214,9 +214,9 @@ async fn what_has_run_out_or_was_withdrawn_is_refused() {
     assert!(line.contains("/nowhere/list.crl"), "{line}");
 }
 
-/// The recipe of PostgreSQL's manual, "Creating Certificates": until OpenSSL 3.4 it makes certificates of version 1.
+/// Follows "Creating Certificates" in PostgreSQL's manual. Until OpenSSL 3.4, that creates version 1 certificates.
 #[tokio::test]
-async fn a_certificate_of_version_1_encrypts_and_is_refused_with_a_command_that_reissues_it() {
+async fn a_v1_certificate_encrypts_but_fails_verification_with_a_working_fix() {
     let files = Files::new();
     openssl(&files, "req -new -x509 -days 2 -nodes -subj /CN=root -keyout root.key -out root.crt");
     openssl(&files, "req -new -nodes -text -out server.csr -keyout server.key -subj /CN=localhost");
@@ -248,7 +248,7 @@ async fn a_certificate_of_version_1_encrypts_and_is_refused_with_a_command_that_
 }
 
 #[tokio::test]
-async fn versions_of_tls_are_kept_to() {
+async fn the_min_and_max_tls_versions_are_respected() {
     let port = secure().port;
     for version in ["TLSv1.2", "TLSv1.3"] {
         let range = format!("ssl_min_protocol_version={version} ssl_max_protocol_version={version}");
@@ -279,7 +279,7 @@ async fn a_client_certificate_is_shown_to_a_server_that_asks() {
             .is_some()
     );
 
-    // one of version 1, as the manual's recipe makes them
+    // A version 1 certificate, made as PostgreSQL's manual describes.
     let ca = s.files.write("clients.crt", &s.clients.pem());
     let ca_key = s.files.write("clients.key", &s.clients.key());
     openssl(&s.files, "req -new -nodes -out byhand.csr -keyout byhand.key -subj /CN=certified");
@@ -293,7 +293,7 @@ async fn a_client_certificate_is_shown_to_a_server_that_asks() {
     let line = refused(&to(s.port, "certified", &by_hand.replace("byhand.key", "mine.key"))).await;
     assert!(line.contains("doesn't belong to the certificate"), "{line}");
 
-    // a server that does not ask
+    // This server doesn't ask for a client certificate.
     let authority = Authority::new("ca");
     let mute = serve(&authority.issue(&Wanted { common_name: "localhost", ..Wanted::default() }), None);
     let with = format!("sslmode=require sslcert={cert} sslkey={key}");
@@ -301,7 +301,7 @@ async fn a_client_certificate_is_shown_to_a_server_that_asks() {
 }
 
 #[tokio::test]
-async fn a_key_that_others_may_read_or_that_does_not_fit_is_refused() {
+async fn an_exposed_mismatched_missing_or_encrypted_client_key_is_refused() {
     let s = secure();
     let files = Files::new();
     let mine = s.clients.issue(&Wanted { common_name: "certified", ..Wanted::default() });
@@ -314,7 +314,7 @@ async fn a_key_that_others_may_read_or_that_does_not_fit_is_refused() {
         let line = refused(&with(&key, mode)).await;
         assert!(line.contains("mine.key") && line.contains("chmod 600"), "{mode}: {line}");
     }
-    // not even where a session without TLS would be let in
+    // The key is refused even if the server would accept a session without TLS.
     let line = refused(&with(&key, "prefer").replace("certified", "postgres")).await;
     assert!(line.contains("chmod 600"), "{line}");
     let stranger = self_signed(&Wanted::default());
@@ -332,12 +332,12 @@ async fn a_key_that_others_may_read_or_that_does_not_fit_is_refused() {
         line.contains("encrypted") && line.contains("openssl pkey") && !line.contains("hunter2"),
         "{line}"
     );
-    // as libpq: a certificate that is not there is none
+    // As in libpq, a missing certificate file is ignored.
     assert!(let_in(&to(s.port, "only_tls", "sslmode=require sslcert=/nowhere/c.crt")).await.is_some());
 }
 
 #[tokio::test]
-async fn a_password_bound_to_the_session_needs_the_session() {
+async fn requiring_channel_binding_needs_tls_and_scram() {
     let port = secure().port;
     for (mode, binding) in [("require", "require"), ("require", "disable"), ("disable", "prefer")] {
         let text = to(port, "postgres", &format!("sslmode={mode} channel_binding={binding}"));
@@ -352,7 +352,7 @@ async fn a_password_bound_to_the_session_needs_the_session() {
 }
 
 #[test]
-fn what_the_system_trusts_is_trusted_with_sslrootcert_system() {
+fn sslrootcert_system_uses_the_system_trust_store() {
     let s = secure();
     let conninfo = to(s.port, "postgres", "host=localhost hostaddr=127.0.0.1 sslrootcert=system");
     let migrate = |roots: &str| program::run(&["status", &conninfo], &[("SSL_CERT_FILE", roots)], "");

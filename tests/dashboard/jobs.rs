@@ -1,4 +1,4 @@
-//! Jobs found and acted on by keys: the real binary in a pseudo-terminal, on a real server.
+//! Finding and changing jobs with the keyboard: the real binary in a pseudo-terminal, on a real server.
 
 use crate::program;
 use crate::program::{Screen, run};
@@ -34,7 +34,7 @@ async fn audited(db: &Db) -> Vec<String> {
     db.connect().await.query(sql, &[]).await.unwrap().iter().map(|r| r.get(0)).collect()
 }
 
-/// The list of jobs, the cursor on the job in this state.
+/// Opens the job list and moves the cursor to the job in this state.
 fn to_job(screen: &mut Screen, state: &str) {
     screen.wait_for("● listening");
     screen.press("2");
@@ -57,7 +57,7 @@ fn to_job(screen: &mut Screen, state: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_failed_job_is_retried_by_a_and_enter_and_the_audit_says_who() {
+async fn a_and_enter_retry_a_failed_job_and_write_the_audit_log() {
     let db = scene().await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
     to_job(&mut screen, "failed");
@@ -72,7 +72,7 @@ async fn a_failed_job_is_retried_by_a_and_enter_and_the_audit_says_who() {
     });
     screen.press("\t");
     screen.wait_for("update \"pgwake\".\"jobs\"");
-    // a paste confirms nothing: what follows it on the terminal is still the question
+    // A paste doesn't confirm. After the next key, the popup is still asking.
     screen.press("\u{1b}[200~y\r\u{1b}[201~");
     screen.press("?");
     screen.wait_for("Enter confirm");
@@ -93,7 +93,7 @@ async fn a_failed_job_is_retried_by_a_and_enter_and_the_audit_says_who() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_scheduled_job_is_made_due_by_u_and_a_ready_one_given_up_by_x() {
+async fn u_runs_a_scheduled_job_now_and_x_gives_up_a_ready_one() {
     let db = scene().await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
     to_job(&mut screen, "scheduled");
@@ -119,7 +119,7 @@ async fn a_scheduled_job_is_made_due_by_u_and_a_ready_one_given_up_by_x() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_job_that_is_claimed_while_the_person_reads_is_left_alone() {
+async fn a_job_that_is_claimed_during_the_preview_is_left_alone() {
     let db = scene().await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
     to_job(&mut screen, "ready");
@@ -138,7 +138,7 @@ async fn a_job_that_is_claimed_while_the_person_reads_is_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_row_that_somebody_else_has_locked_is_said_and_not_waited_for() {
+async fn a_job_locked_by_another_session_is_reported_without_waiting() {
     let db = scene().await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
     to_job(&mut screen, "failed");
@@ -153,7 +153,7 @@ async fn a_row_that_somebody_else_has_locked_is_said_and_not_waited_for() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_read_only_the_keys_are_gone_and_say_why() {
+async fn read_only_hides_the_retry_key_and_refuses_it_with_a_reason() {
     let db = scene().await;
     let mut screen = Screen::start(&["--read-only", db.conninfo()], &[], WIDE);
     to_job(&mut screen, "failed");

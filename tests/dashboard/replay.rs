@@ -1,4 +1,4 @@
-//! A recording shows what was seen, to the letter, and holds no payload.
+//! A replay shows exactly what the live dashboard showed, and a recording contains no payloads.
 
 #[allow(dead_code)]
 use crate::fixtures;
@@ -22,7 +22,7 @@ use pgwake::tui::{Theme, screenshot};
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use ratatui::buffer::Buffer;
 
-/// What a session is told in five minutes: samples with a gap, wake-ups, losses, actions, hostile text.
+/// Five minutes of events: samples with a gap, wake-ups, lost connections, actions and hostile text.
 fn session() -> Vec<Stamped> {
     let loss =
         |code: &str| ErrorDetails { sqlstate: Some(code.into()), message: "terminating connection".into() };
@@ -66,11 +66,11 @@ fn session() -> Vec<Stamped> {
     events.into_iter().map(stamp).collect()
 }
 
-/// Moments at which it is looked at, milliseconds.
+/// The times at which the screens are compared, in milliseconds.
 const MOMENTS: [u64; 11] =
     [250, 3_777, 90_400, 149_499, 149_900, 158_300, 172_400, 180_400, 233_300, 240_400, 299_063];
 
-/// Every screen at `now`, with something chosen and something opened.
+/// Draws every screen at `now` in three sizes, some also with a row selected and a dialog open.
 fn looks(app: &App, now: Now) -> Vec<Buffer> {
     let mut out = Vec::new();
     for keys in ["1", "2", "3", "4", "5", "6", "7", "3j\n", "7jj\n", "1j?"] {
@@ -87,7 +87,7 @@ fn looks(app: &App, now: Now) -> Vec<Buffer> {
 }
 
 #[test]
-fn a_recording_replays_to_the_same_screens_to_the_letter() {
+fn a_replay_draws_exactly_the_same_screens() {
     let setup = fixtures::setup();
     let mut app = App::new(setup.clone());
     let mut bytes = Vec::new();
@@ -110,7 +110,7 @@ fn a_recording_replays_to_the_same_screens_to_the_letter() {
     let setup: Setup = serde_json::from_value(recording.about).unwrap();
     let mut playback = Playback::new(setup, recording.events);
     let mut app = playback.app();
-    // forward as it happened, and then back
+    // Play forward, then backward.
     for i in (0..MOMENTS.len()).chain((0..MOMENTS.len()).rev()) {
         playback.go(&mut app, Duration::from_millis(MOMENTS[i]));
         let again = looks(&app, playback.now());
@@ -122,7 +122,7 @@ fn a_recording_replays_to_the_same_screens_to_the_letter() {
 }
 
 #[test]
-fn what_was_chosen_stays_where_it_was_when_the_recording_goes_back() {
+fn the_selection_and_the_screen_survive_a_rewind() {
     let mut playback = Playback::new(fixtures::setup(), session());
     let mut app = playback.app();
     playback.go(&mut app, Duration::from_secs(100));
@@ -137,7 +137,7 @@ fn what_was_chosen_stays_where_it_was_when_the_recording_goes_back() {
 }
 
 #[test]
-fn a_damaged_file_gives_what_is_readable_and_says_where_it_broke() {
+fn a_damaged_recording_is_drawn_up_to_the_damage_with_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("cut.jsonl");
     let mut bytes = Vec::new();
@@ -224,7 +224,7 @@ impl Running {
     }
 
     fn quit(&mut self) {
-        // works whatever is open
+        // Ctrl-C quits even if a dialog is open.
         self.press("\x03");
         assert!(self.child.wait().unwrap().success());
     }
@@ -238,7 +238,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn a_replay_is_paused_moved_and_refuses_what_needs_a_server() {
+fn a_replay_can_pause_and_seek_but_cannot_start_a_worker() {
     let path = tempfile::NamedTempFile::new().unwrap();
     let mut writer = Writer::new(path.reopen().unwrap(), &fixtures::setup()).unwrap();
     session().iter().for_each(|e| writer.write(e).unwrap());
@@ -265,7 +265,7 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("night.jsonl");
     let client = db.connect().await;
-    // this session is listed, and its last statement carries a payload
+    // The dashboard lists this session, and its last statement contains a payload.
     let sql = "LISTEN pgwake_work; SELECT pgwake.enqueue('mail.send', '{\"to\": \"MARKER-7c1e\"}')";
     client.batch_execute(sql).await.unwrap();
     let name = path.to_str().unwrap().to_owned();
@@ -278,7 +278,7 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     })
     .await;
     assert!(!text.contains("MARKER"), "a payload");
-    // seen on the screen because it was asked for, and still not in the recording
+    // The payload appears on the screen on request, but still not in the recording.
     run.press("2");
     run.wait("mail.send");
     run.press("\r");

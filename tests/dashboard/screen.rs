@@ -1,5 +1,5 @@
-//! The dashboard as a person uses it: the real binary in a pseudo-terminal, on a real server that is
-//! broken under it.
+//! The dashboard as a person uses it: the real binary in a pseudo-terminal, on a real server that some tests break
+//! while it runs.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use pgwake::demo::{Halt, Server};
 
 const WIDE: (u16, u16) = (120, 36);
 
-/// A scratch database with `ready` jobs and one lease each of `gone` (expired) and `alive`.
+/// Fills `db` with `ready` ready jobs, an expired lease of worker `gone` and a live lease of worker `alive`.
 async fn scene(db: &Db, ready: usize) {
     assert_eq!(run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
     let lines = "{}\n".repeat(ready + 2);
@@ -33,7 +33,7 @@ async fn state(db: &Db, id: i64) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_expired_lease_is_released_by_r_and_enter_and_the_audit_says_who() {
+async fn r_and_enter_release_an_expired_lease_and_write_the_audit_log() {
     let db = database().await;
     scene(&db, 3).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
@@ -85,7 +85,7 @@ async fn a_live_lease_needs_its_id_typed_and_a_paste_does_not_confirm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn upper_r_counts_first_and_frees_expired_leases_only() {
+async fn upper_r_counts_first_and_releases_only_expired_leases() {
     let db = database().await;
     scene(&db, 300).await;
     db.connect()
@@ -101,7 +101,7 @@ async fn upper_r_counts_first_and_frees_expired_leases_only() {
     screen.press("3");
     screen.wait("the leases", |t| t.contains("Leases") && t.contains("attempts"));
     screen.press("R");
-    // the number alone is also among the events
+    // The count also appears among the events, so wait for the confirmation prompt too.
     screen.wait("the question", |t| t.contains("251 expired leases") && t.contains("Enter confirm"));
     screen.press("\r");
     let client = db.connect().await;
@@ -124,7 +124,7 @@ async fn upper_r_counts_first_and_frees_expired_leases_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn w_starts_a_worker_that_drains_and_q_leaves_nothing_held() {
+async fn w_starts_a_worker_that_runs_jobs_and_q_releases_its_leases() {
     let db = database().await;
     assert_eq!(run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
     let lines = "{\"ms\": 20}\n".repeat(60);
@@ -144,7 +144,7 @@ async fn w_starts_a_worker_that_drains_and_q_leaves_nothing_held() {
         (n == 60).then_some(())
     })
     .await;
-    // A job that is in hand when the person leaves.
+    // This job is still running when the user quits.
     run(&["enqueue", "mail", "{\"ms\": 60000}", "-d", db.conninfo()], &[], "");
     wait_until("it is held", DEADLINE, async || {
         let rows = client.query("select 1 from pgwake.jobs where status = 'running'", &[]).await.unwrap();
@@ -192,7 +192,7 @@ async fn a_killed_listener_is_shown_with_its_sqlstate_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_that_goes_away_is_said_and_survived_and_q_still_leaves_at_once() {
+async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     let mut server = Server::start(copied()).unwrap();
     let db = database_on(&server).await;
     scene(&db, 5).await;
@@ -214,7 +214,7 @@ async fn a_server_that_goes_away_is_said_and_survived_and_q_still_leaves_at_once
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_table_that_is_dropped_or_locked_is_said_and_survived() {
+async fn a_locked_or_missing_table_is_reported_until_it_is_back() {
     let db = database().await;
     scene(&db, 5).await;
     let screen = Screen::start(&[db.conninfo(), "--profile", "jobs"], &[], WIDE);
@@ -236,7 +236,7 @@ fn sent(key: Key) -> String {
         Key::Char(c) => c.to_string(),
         Key::Ctrl(c) => char::from(c as u8 & 0x1f).to_string(),
         Key::Enter => "\r".into(),
-        // spelt out, so that the byte after it cannot make it another key
+        // The unambiguous CSI u form. A bare ESC could merge with the next byte into another key.
         Key::Esc => "\u{1b}[27u".into(),
         Key::Tab => "\t".into(),
         Key::Backspace => "\u{7f}".into(),
@@ -254,7 +254,7 @@ fn sent(key: Key) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_key_of_the_table_can_be_pressed_on_every_screen_and_it_goes_on() {
+async fn the_dashboard_survives_every_key_on_every_screen() {
     let db = database().await;
     scene(&db, 5).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
@@ -283,7 +283,7 @@ async fn every_key_of_the_table_can_be_pressed_on_every_screen_and_it_goes_on() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_terminal_of_10_by_3_says_one_line_and_grows_into_the_screen() {
+async fn a_tiny_terminal_shows_a_notice_until_it_is_enlarged() {
     let db = database().await;
     scene(&db, 1).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], (10, 3));
@@ -295,7 +295,7 @@ async fn a_terminal_of_10_by_3_says_one_line_and_grows_into_the_screen() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn signals_end_it_in_order_and_give_the_terminal_back() {
+async fn signals_end_the_dashboard_gracefully_and_restore_the_terminal() {
     let db = database().await;
     scene(&db, 1).await;
     for signal in ["TERM", "HUP", "INT"] {

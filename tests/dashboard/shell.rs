@@ -1,5 +1,5 @@
-//! The real binary as a job of a shell in a pseudo-terminal: stopped and continued, ended by signals, with
-//! its terminal closed, resized without end; what it writes and what it leaves at the server.
+//! The real binary as a shell job in a pseudo-terminal: suspended and resumed, ended by signals, resized many times, or
+//! with its terminal closed. Checks what it writes and what it leaves behind on the server.
 
 use std::fs;
 use std::path::PathBuf;
@@ -11,7 +11,8 @@ use crate::support::{DEADLINE, Db, database, wait_until};
 
 const WIDE: (u16, u16) = (120, 36);
 
-/// The state of the terminal before, while stopped, and after; and words that a test can wait for.
+/// A shell script that saves the terminal's modes before pgwake starts, while it's suspended and after it ends. It
+/// prints STOPPED and OVER for tests to wait for.
 const JOB: &str = "stty -a > $D/before; set -m; \"$PGWAKE\" $ARGS \"$CONN\"; stty -a > $D/stopped; echo STOPPED; \
                    read x; fg >/dev/null; stty -a > $D/after; echo OVER";
 
@@ -34,13 +35,13 @@ impl Job {
         Self { db, folder, screen }
     }
 
-    /// The modes of the terminal; its size, in the first line, is not the program's.
+    /// The terminal modes saved at `when`. Skips the first line, which has the size: the program doesn't control that.
     fn stty(&self, when: &str) -> String {
         let all = fs::read_to_string(self.folder.join(when)).unwrap();
         all.split_once('\n').expect("some lines").1.to_owned()
     }
 
-    /// The process of the binary, a child of the shell.
+    /// The pid of pgwake, which is a child of the shell.
     fn pid(&self) -> String {
         let shell = self.screen.pid();
         let children = fs::read_to_string(format!("/proc/{shell}/task/{shell}/children")).unwrap();
@@ -83,7 +84,7 @@ async fn ctrl_z_gives_the_shell_a_sane_terminal_and_leaves_no_listener() {
         sessions(&job.db, "listen").await.is_empty().then_some(())
     })
     .await;
-    // the terminal has another size when it goes on
+    // Resize the terminal before pgwake resumes.
     job.screen.resize(100, 30);
     job.screen.press("\n");
     job.screen.wait("the screen again, in the new size", |t| {
@@ -104,7 +105,7 @@ async fn ctrl_z_gives_the_shell_a_sane_terminal_and_leaves_no_listener() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_gives_back_what_it_holds_before_it_stops_and_scans_when_it_goes_on() {
+async fn a_worker_disconnects_on_suspend_and_scans_on_resume() {
     let mut job = Job::start("worker", "--handler noop").await;
     job.screen.press("w");
     job.screen.wait_for("Start a worker");
@@ -132,7 +133,7 @@ async fn a_worker_gives_back_what_it_holds_before_it_stops_and_scans_when_it_goe
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stop_signal_from_outside_is_the_same_as_the_key() {
+async fn sigtstp_suspends_the_dashboard_like_ctrl_z() {
     let mut job = Job::start("tstp", "").await;
     job.signal("-TSTP");
     job.screen.wait_for("STOPPED");
@@ -150,7 +151,7 @@ async fn a_stop_signal_from_outside_is_the_same_as_the_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn signals_end_it_with_the_terminal_as_it_was_and_no_session_left() {
+async fn signals_restore_the_terminal_modes_and_leave_no_session() {
     for signal in ["-TERM", "-HUP", "-INT"] {
         let job = Job::start(&signal[1..], "").await;
         job.signal(signal);
@@ -159,16 +160,16 @@ async fn signals_end_it_with_the_terminal_as_it_was_and_no_session_left() {
         assert_eq!(job.stty("before"), job.stty("stopped"), "{signal}");
         gone(&job.db).await;
     }
-    // nothing can be restored after this one, but the server is free of it
+    // SIGKILL gives no chance to restore the terminal, but the sessions on the server still end.
     let job = Job::start("KILL", "").await;
     job.signal("-KILL");
     gone(&job.db).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_closed_terminal_ends_it_and_its_leases_are_given_back() {
+async fn a_closed_terminal_ends_the_dashboard_and_releases_its_leases() {
     let mut job = Job::start("closed", "--handler simulate").await;
-    // it takes longer than anybody waits
+    // This job runs longer than any test waits.
     let long = "{\"ms\": 600000}\n";
     assert_eq!(run(&["enqueue", "mail", "-", "-d", job.db.conninfo()], &[], long).code, 0);
     job.screen.press("w");
@@ -180,7 +181,7 @@ async fn a_closed_terminal_ends_it_and_its_leases_are_given_back() {
         client.query_one(sql, &[]).await.unwrap().get::<_, i64>(0)
     };
     wait_until("the job is held", DEADLINE, async || (held().await == 1).then_some(())).await;
-    // the session's leader dies, as a login shell does when its connection is lost: the terminal is gone
+    // Kill the session leader, as happens to a login shell that loses its connection. That takes the terminal away.
     let shell = job.screen.pid().to_string();
     assert!(Command::new("kill").args(["-KILL", &shell]).status().unwrap().success());
     gone(&job.db).await;
@@ -188,7 +189,7 @@ async fn a_closed_terminal_ends_it_and_its_leases_are_given_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_hundred_sizes_do_not_touch_the_sessions() {
+async fn two_hundred_resizes_do_not_affect_the_sessions() {
     let mut job = Job::start("resize", "").await;
     let before = (sessions(&job.db, "listen").await, sessions(&job.db, "stats").await);
     for i in 0..200u16 {
@@ -204,7 +205,7 @@ async fn two_hundred_sizes_do_not_touch_the_sessions() {
     assert_eq!(job.stty("before"), job.stty("stopped"));
 }
 
-/// The letters and digits of a colour in an SGR sequence, if there is one.
+/// The parameters of every SGR sequence in `raw` that sets a colour.
 fn colours(raw: &[u8]) -> Vec<String> {
     let text = String::from_utf8_lossy(raw);
     let sgr = text.split("\u{1b}[").skip(1).filter_map(|s| {
@@ -215,13 +216,13 @@ fn colours(raw: &[u8]) -> Vec<String> {
     sgr.filter(|s| s.split([';', ':']).any(is_colour)).collect()
 }
 
-/// Presses every key that does no harm.
+/// Presses a range of harmless keys, and opens and closes the palette and the help.
 fn tour(screen: &mut Screen) {
     for keys in ["1", "3", "j", "k", "G", "g", "7", "\t", "\u{1b}[Z", " ", " ", "t", "\u{c}", "y", ":"] {
         screen.press(keys);
     }
     screen.wait_for("Find a command");
-    // twice: what follows an escape could be part of it
+    // Wait after each Esc. A key sent right after it could be read as part of an escape sequence.
     screen.press("\u{1b}");
     screen.wait("the palette is closed", |t| !t.contains("Find a command"));
     screen.press("?");
@@ -231,7 +232,7 @@ fn tour(screen: &mut Screen) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_color_means_none_and_a_c_locale_means_ascii() {
+async fn no_color_disables_colours_and_the_c_locale_forces_ascii() {
     let db = database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
     let client = db.connect().await;
@@ -258,13 +259,13 @@ async fn no_color_means_none_and_a_c_locale_means_ascii() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn idle_it_writes_little_and_never_erases_the_screen() {
+async fn an_idle_dashboard_writes_little_and_never_clears_the_screen() {
     let db = database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
     let screen = Screen::start(&[db.conninfo()], &[], (80, 24));
     screen.wait_for("● listening");
     let (began, before) = (Instant::now(), screen.raw().len());
-    // time is what is measured here
+    // A fixed sleep is right here: the test measures output per second.
     std::thread::sleep(Duration::from_secs(5));
     let wrote = screen.raw().len() - before;
     let a_second = wrote as f64 / began.elapsed().as_secs_f64();
@@ -275,7 +276,7 @@ async fn idle_it_writes_little_and_never_erases_the_screen() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_mouse_is_taken_when_asked_for_and_given_back() {
+async fn the_mouse_is_captured_on_request_and_released_on_exit() {
     let db = database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
     let client = db.connect().await;
@@ -287,7 +288,7 @@ async fn the_mouse_is_taken_when_asked_for_and_given_back() {
     screen.wait_for("● listening");
     screen.press("3");
     let text = screen.wait("nine leases", |t| t.matches("1 of 5").count() == 9);
-    // a click on the third row of the list, then its id
+    // Click the third row of the list, then copy its id.
     let third = text.lines().position(|l| l.starts_with("│   3 ")).expect("job 3") + 1;
     screen.press(&format!("\u{1b}[<0;10;{third}M\u{1b}[<0;10;{third}m"));
     screen.press("y");
@@ -302,7 +303,7 @@ async fn the_mouse_is_taken_when_asked_for_and_given_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_target_has_its_label_its_keys_and_takes_actions_away() {
+async fn a_config_file_sets_keys_and_a_labelled_read_only_target() {
     let db = database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("target-{}", std::process::id()));
@@ -339,7 +340,7 @@ async fn a_target_has_its_label_its_keys_and_takes_actions_away() {
 }
 
 #[test]
-fn a_bad_file_is_one_line_and_exit_code_2() {
+fn a_bad_config_file_gives_one_error_line_and_exit_code_2() {
     let file = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("bad-{}.toml", std::process::id()));
     let name = file.to_str().unwrap();
     fs::write(&file, "[thresholds]\noldest_redy = \"60s\"\n").unwrap();

@@ -1,5 +1,5 @@
-//! Workers whose terminal is closed, stopped or held, and the signals that come with it: real shells in real
-//! pseudo-terminals, and commands that clean up when they are told to end.
+//! Workers whose terminal is closed or paused, or that get signals. Uses real shells in real pseudo-terminals, and
+//! commands that clean up on SIGTERM.
 
 use std::fs;
 use std::path::PathBuf;
@@ -11,8 +11,8 @@ use tokio_postgres::Client;
 
 const WIDE: (u16, u16) = (120, 36);
 
-/// Runs until it's told to end, then says more than a pipe holds before it notes that it has cleaned up. It is the
-/// child of a shell that ends at once.
+/// A command that runs until SIGTERM, then writes more than a pipe holds, and then notes that it has cleaned up. Its
+/// parent is a shell that SIGTERM ends at once.
 const TIDY: &str = r#"sh -c "trap 'head -c 200000 /dev/zero >&2; echo x >> $D/tidy; exit 1' TERM; echo x >> $D/began; while :; do sleep 0.05; done"; true"#;
 
 struct Scene {
@@ -33,7 +33,7 @@ impl Scene {
         Self { sql: db.connect().await, db, folder }
     }
 
-    /// A shell with job control; `$WORK` followed by a command is a worker.
+    /// Runs `script` in a shell with job control. In the script, `work COMMAND` starts a worker.
     fn shell(&self, script: &str) -> Screen {
         let work = "work() { \"$PGWAKE\" work \"$CONN\" --profile jobs --lease 60s -- \"$@\"; }; set -m; ";
         let env = [("D", self.folder.to_str().unwrap()), ("CONN", self.db.conninfo())];
@@ -62,7 +62,7 @@ impl Scene {
         self.until("no session", 0, sql).await;
     }
 
-    /// The text of a file, once it has so many lines.
+    /// Waits until the file has at least `lines` lines, and returns its text.
     async fn file(&self, name: &str, lines: usize) -> String {
         wait_until(name, DEADLINE, async || {
             fs::read_to_string(self.folder.join(name)).ok().filter(|t| t.lines().count() >= lines)
@@ -70,7 +70,7 @@ impl Scene {
         .await
     }
 
-    /// Jobs are done, and the worker reports it later than it has logged it.
+    /// Asserts that the worker still runs jobs. Also waits for its report, which it sends after it has logged them.
     async fn assert_works_on(&self) {
         for n in 1..=3 {
             self.add(1).await;
@@ -79,7 +79,7 @@ impl Scene {
         self.until("a report", 1, "select count(*) from pgwake.workers where jobs_done = 3").await;
     }
 
-    /// The running command has cleaned up, and its job can be claimed again.
+    /// Asserts that the running command has cleaned up, and that its job can be claimed again.
     async fn assert_in_order(&self) {
         self.until_left().await;
         assert!(self.folder.join("tidy").exists(), "the command could clean up");
@@ -88,7 +88,7 @@ impl Scene {
     }
 }
 
-/// To a job of the shell: the shell's own process for it, and the program.
+/// Sends a signal to the process group of a shell job: the subshell and pgwake.
 fn signal(name: &str, job: &str) {
     assert!(
         Command::new("kill").args([name, "--", &format!("-{}", job.trim())]).status().unwrap().success()
@@ -96,7 +96,7 @@ fn signal(name: &str, job: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dashboard_whose_terminal_closes_ends_its_commands_and_gives_their_jobs_back() {
+async fn closing_the_dashboard_ends_its_commands_and_releases_their_jobs() {
     let scene = Scene::new("dashboard").await;
     scene.add(1).await;
     let config = scene.folder.join("config.toml");
@@ -123,7 +123,7 @@ async fn a_dashboard_whose_terminal_closes_ends_its_commands_and_gives_their_job
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_whose_terminal_closes_ends_in_order() {
+async fn a_worker_whose_terminal_closes_stops_gracefully() {
     let scene = Scene::new("foreground").await;
     scene.add(1).await;
     let mut screen = scene.shell("work sh $D/tidy.sh");
@@ -133,7 +133,7 @@ async fn a_worker_whose_terminal_closes_ends_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_in_the_background_works_on_when_its_shell_is_closed() {
+async fn a_background_worker_keeps_working_when_its_shell_is_closed() {
     let scene = Scene::new("background").await;
     let mut screen = scene.shell("work true & echo $! > $D/pid; read x");
     screen.wait_for("listening");
@@ -145,7 +145,7 @@ async fn a_worker_in_the_background_works_on_when_its_shell_is_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_terminal_that_takes_no_output_holds_no_job_up() {
+async fn a_terminal_paused_with_ctrl_s_does_not_block_jobs() {
     let scene = Scene::new("held").await;
     let mut screen = scene.shell("work true");
     screen.wait_for("listening");
@@ -164,7 +164,7 @@ async fn ctrl_z_on_a_worker_leaves_no_session_and_no_lease_behind() {
     screen.press("\u{1a}");
     screen.wait_for("STOPPED");
     scene.assert_in_order().await;
-    // It finds the jobs that are added meanwhile when it goes on.
+    // When the worker resumes, it finds the jobs that were added while it was suspended.
     scene.sql.batch_execute("delete from pgwake.jobs").await.unwrap();
     fs::write(scene.folder.join("tidy.sh"), "exit 0").unwrap();
     scene.add(3).await;
@@ -172,7 +172,7 @@ async fn ctrl_z_on_a_worker_leaves_no_session_and_no_lease_behind() {
     scene.until_done(3).await;
     scene.add(1).await;
     scene.until_done(4).await;
-    // And once more, with nothing to do.
+    // Suspend it again, this time while it's idle.
     screen.press("\u{1a}");
     screen.wait_for("OVER");
     scene.until_left().await;
@@ -203,7 +203,7 @@ async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn at_its_deadline_a_command_can_clean_up_with_a_full_standard_error() {
+async fn a_timed_out_command_can_clean_up_even_if_it_floods_stderr() {
     let scene = Scene::new("deadline").await;
     scene
         .sql

@@ -1,6 +1,6 @@
-//! The loop behind the screen in a pseudo-terminal that a terminal emulator reads: entered late, left
-//! exactly once, whatever happens. The program under test is this test binary itself, started again
-//! for its one ignored test.
+//! The dashboard's event loop in a pseudo-terminal, read by a terminal emulator. The loop enters the alternate screen
+//! only after its first event, and leaves it exactly once, whatever happens. The program under test is this test
+//! binary, started again to run its one ignored test.
 
 #[allow(dead_code)]
 use crate::fixtures;
@@ -15,10 +15,10 @@ use pgwake::sampler::EventBuffer;
 use pgwake::tui::terminal::Colours;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
-/// Nothing here takes this long; whoever waits for it has failed.
+/// Time limit for every wait. A passing test never reaches it.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// Says how the program under test should behave.
+/// The environment variable that selects how the program under test behaves.
 const MODE: &str = "PGWAKE_TEST_SCREEN";
 
 /// Not a test: the program under test.
@@ -41,14 +41,14 @@ fn program() {
             fixtures::hold(&mut s, vec![fixtures::lease(1, 4700, "mail-worker-7", 130, -10)], &[]);
             other_half.emit(Event::Sample(Box::new(s)));
         }
-        // then the database hangs: nothing comes any more
+        // From here on the database hangs: no more samples arrive on their own.
         while let Some(intent) = requests.blocking_recv() {
             match intent {
                 Intent::Preview(Operation::Jobs { .. }) if mode == "panic here" => {
                     other_half.emit(Event::Note(Note { warn: true, text: "break".into() }));
                 }
                 Intent::Run(_) if mode.starts_with("ring") => {
-                    // an alert fires, and another one right behind it
+                    // Two alerts fire, one right after the other.
                     let mut s = fixtures::flowing(2, 3.0, 3.0, 1_204);
                     s.vitals.oldest_ready = Reading::exact(Some(75.0), s.taken_at);
                     s.queue = "jobs".into();
@@ -78,7 +78,7 @@ fn program() {
         ascii: false,
         bell: std::env::var(MODE).as_deref() == Ok("ring"),
         colours: Colours::True,
-        // it runs on the thread that draws
+        // The recorder runs on the drawing thread, so it can cause a panic there.
         recorder: Some(Box::new(|stamped| {
             if let Event::Note(note) = &stamped.event {
                 assert_ne!(note.text, "break", "a fault on the drawing thread");
@@ -147,7 +147,7 @@ impl Running {
         Self { seen, keys, pty: pair.master, child }
     }
 
-    /// Waits until what is seen satisfies `wanted`.
+    /// Waits until the terminal's state satisfies `wanted`.
     fn wait(&self, what: &str, wanted: impl Fn(&Seen) -> bool) {
         let end = Instant::now() + LIMIT;
         let mut s = self.seen.0.lock().unwrap();
@@ -178,7 +178,7 @@ impl Running {
         assert!(std::process::Command::new("kill").args([name, &pid]).status().unwrap().success());
     }
 
-    /// Waits for the end and checks that the terminal was given back, once.
+    /// Waits until `word` appears, and checks that the terminal was restored exactly once.
     fn wait_left(&mut self, word: &str) {
         self.wait_text(word);
         let s = self.seen.0.lock().unwrap();
@@ -200,7 +200,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn q_gives_the_terminal_back() {
+fn q_restores_the_terminal() {
     let mut run = Running::start("calm");
     run.wait_live();
     run.press("q");
@@ -208,7 +208,7 @@ fn q_gives_the_terminal_back() {
 }
 
 #[test]
-fn signals_give_the_terminal_back() {
+fn signals_restore_the_terminal() {
     for signal in ["-TERM", "-HUP", "-INT"] {
         let mut run = Running::start("calm");
         run.wait_live();
@@ -218,7 +218,7 @@ fn signals_give_the_terminal_back() {
 }
 
 #[test]
-fn a_panic_on_another_thread_ends_the_screen_and_its_report_can_be_read() {
+fn a_panic_on_another_thread_ends_the_dashboard_with_a_readable_report() {
     let mut run = Running::start("panic");
     run.wait_live();
     run.press("n");
@@ -229,7 +229,7 @@ fn a_panic_on_another_thread_ends_the_screen_and_its_report_can_be_read() {
 }
 
 #[test]
-fn a_panic_on_the_drawing_thread_gives_the_terminal_back_before_its_report() {
+fn a_panic_on_the_drawing_thread_restores_the_terminal_first() {
     let mut run = Running::start("panic here");
     run.wait_live();
     run.press("R");
@@ -237,7 +237,7 @@ fn a_panic_on_the_drawing_thread_gives_the_terminal_back_before_its_report() {
 }
 
 #[test]
-fn a_panic_before_the_first_word_enters_no_screen() {
+fn a_panic_before_the_first_event_never_enters_the_alternate_screen() {
     let run = Running::start("panic first");
     run.wait_text("FAILED the dashboard ended because of an internal error");
     let s = run.seen.0.lock().unwrap();
@@ -246,7 +246,7 @@ fn a_panic_before_the_first_word_enters_no_screen() {
 }
 
 #[test]
-fn the_screen_is_entered_only_after_the_first_word_of_the_connection() {
+fn the_first_frame_waits_for_the_first_connection_event() {
     let run = Running::start("slow");
     run.wait_live();
     let s = run.seen.0.lock().unwrap();
@@ -277,7 +277,7 @@ fn a_paste_presses_no_key() {
     run.press("n");
     run.wait_text("Enter confirm");
     run.press("\x1b[200~y\ny\n\x1b[201~");
-    // no, and then to another screen
+    // Decline, then switch to another screen.
     run.press("n3");
     run.wait_text("attempts");
     let s = run.seen.0.lock().unwrap();
@@ -285,7 +285,7 @@ fn a_paste_presses_no_key() {
 }
 
 #[test]
-fn an_alert_that_fires_rings_once_if_that_is_switched_on_and_not_at_all_if_not() {
+fn alerts_ring_the_bell_once_and_only_if_it_is_enabled() {
     for (mode, bells) in [("ring off", 0), ("ring", 1)] {
         let mut run = Running::start(mode);
         run.wait_live();
@@ -303,7 +303,7 @@ fn an_alert_that_fires_rings_once_if_that_is_switched_on_and_not_at_all_if_not()
 }
 
 #[test]
-fn any_size_is_survived_and_the_screen_comes_back() {
+fn the_dashboard_survives_any_size_and_redraws() {
     let mut run = Running::start("calm");
     run.wait_live();
     for (rows, cols, text) in [
@@ -323,7 +323,7 @@ fn any_size_is_survived_and_the_screen_comes_back() {
 }
 
 #[test]
-fn without_a_terminal_there_is_one_line_and_no_escape() {
+fn without_a_terminal_it_prints_an_error_and_no_escape_codes() {
     let out = std::process::Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "terminal::program", "--ignored", "--nocapture"])
         .env(MODE, "calm")

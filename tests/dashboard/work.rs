@@ -1,4 +1,4 @@
-//! Commands run from the dashboard: only when somebody has said yes, and none is left behind.
+//! Commands that the dashboard's worker runs: they start only after a confirmation, and none is left behind.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,7 +11,7 @@ use crate::support::{DEADLINE, Db, database, wait_until};
 
 const WIDE: (u16, u16) = (120, 36);
 
-/// A database with real work, a folder of the test's own, and a configuration file that names a command.
+/// A database with one job, a folder for this test, and a configuration file that names a command.
 struct Scene {
     db: Db,
     folder: PathBuf,
@@ -19,7 +19,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// The command is a script of the shell; `$D` is the folder.
+    /// The command runs `script` with `sh`. In the script, `$D` is the test's folder.
     async fn new(name: &str, script: &str) -> Self {
         let db = database().await;
         assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
@@ -66,9 +66,9 @@ const RUNNING: &str = "select count(*) from pgwake.jobs where status = 'running'
 const READY: &str = "select count(*) from pgwake.jobs where status = 'ready'";
 const DONE: &str = "select count(*) from pgwake.jobs where status = 'done'";
 
-/// Runs for ever with a child; neither heeds TERM.
+/// A long-running command with a child process. Both ignore SIGTERM.
 const STUBBORN: &str = "trap '' TERM; sh -c 'trap \"\" TERM; sleep 600' & echo $$ >> $D/pids; echo $! >> $D/pids; wait; sleep 600";
-/// The same, but TERM ends both.
+/// A long-running command with a child process. SIGTERM ends both.
 const PLAIN: &str = "sleep 600 & echo $$ >> $D/pids; echo $! >> $D/pids; wait";
 
 fn alive(pids: &[String]) -> Vec<&String> {
@@ -86,7 +86,7 @@ fn start_work(screen: &mut Screen) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_is_shown_and_runs_only_after_a_yes() {
+async fn the_command_is_shown_and_runs_only_after_confirmation() {
     let scene = Scene::new("yes", "echo \"$1\" > $D/ran").await;
     let mut screen = scene.screen();
     screen.press("w");
@@ -106,7 +106,7 @@ async fn the_command_is_shown_and_runs_only_after_a_yes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_program_that_is_missing_or_has_gone_is_said_and_nothing_is_claimed() {
+async fn a_missing_program_is_reported_and_nothing_is_claimed() {
     let scene = Scene::new("missing", "exit 0").await;
     let mut screen = scene.screen();
     fs::remove_file(scene.folder.join("job")).unwrap();
@@ -114,7 +114,7 @@ async fn a_program_that_is_missing_or_has_gone_is_said_and_nothing_is_claimed() 
     screen.wait_for("no such program");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
-    // and before the start: looking is possible all the same
+    // If the program is already missing at startup, the dashboard still opens.
     let mut screen = scene.screen();
     screen.press("w");
     screen.wait_for("no such program");
@@ -144,7 +144,7 @@ async fn w_again_ends_commands_with_their_children_and_gives_their_jobs_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn q_leaves_no_command_that_heeds_nothing_and_no_lease() {
+async fn q_kills_commands_that_ignore_sigterm_and_releases_their_leases() {
     let scene = Scene::new("quit", STUBBORN).await;
     let mut screen = scene.screen();
     start_work(&mut screen);
@@ -158,7 +158,7 @@ async fn q_leaves_no_command_that_heeds_nothing_and_no_lease() {
     assert_eq!((scene.number(RUNNING).await, scene.number(READY).await), (0, 1));
 }
 
-/// The program under a shell, as somebody runs it.
+/// Starts pgwake from a shell script, as a user would.
 fn under_a_shell(scene: &Scene, script: &str) -> Screen {
     let env = [("CONN", scene.db.conninfo()), ("CONFIG", scene.config.as_str())];
     let screen = Screen::shell(script, &env, WIDE);
@@ -179,7 +179,7 @@ async fn a_lost_terminal_leaves_no_command_and_no_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn while_the_program_is_stopped_no_command_runs_and_afterwards_it_goes_on() {
+async fn ctrl_z_ends_running_commands_and_work_resumes_after_fg() {
     let scene = Scene::new("rest", STUBBORN).await;
     let script = "set -m; \"$PGWAKE\" \"$CONN\" --config \"$CONFIG\"; echo STOPPED; read x; fg >/dev/null";
     let mut screen = under_a_shell(&scene, script);

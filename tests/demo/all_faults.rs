@@ -1,5 +1,5 @@
-//! The faults of the demo that break the listen session, a worker, a job or the server: each does what it
-//! says, the demo goes on, and heals.
+//! Demo faults that break the LISTEN session, a worker, a job or the server. Each must do what it says, and the demo
+//! must recover.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -19,7 +19,7 @@ struct Broken {
 }
 
 impl Broken {
-    /// A demo in which jobs flow.
+    /// Starts a demo and waits until jobs flow.
     async fn start() -> Self {
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         let told = notes.clone();
@@ -32,7 +32,7 @@ impl Broken {
             server: copied(),
             fallback: Duration::from_secs(1),
             doomed_lease: Duration::from_secs(2),
-            // Only when asked to.
+            // The doomed worker only crashes when a test injects that fault.
             doomed_life: Duration::from_secs(3600),
             frozen_for: FROZEN_FOR,
             sink: Some(sink),
@@ -45,7 +45,7 @@ impl Broken {
         this
     }
 
-    /// Twenty jobs more are done, and messages are sent.
+    /// Waits until 20 more jobs are done and 2 more messages are sent.
     async fn flows(&self) {
         let client = self.client().await;
         let done = async || number(&client, "select count(*) from pgwake.jobs where status = 'done'").await;
@@ -77,13 +77,13 @@ async fn number(client: &Client, sql: &str) -> i64 {
 }
 
 #[tokio::test]
-async fn a_frozen_listener_is_found_by_its_heartbeat_and_goes_on_after_a_while() {
+async fn a_frozen_listener_is_detected_by_its_heartbeat_and_replaced() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::FreezeListener).await;
     let pid: String =
         said.chars().skip_while(|c| !c.is_ascii_digit()).take_while(char::is_ascii_digit).collect();
     assert_eq!(said, format!("the listen session of pid {pid} is frozen for 15 s; its socket stays open"));
-    // A signal takes its moment.
+    // The signal takes a moment to arrive.
     wait_until("it is stopped", DEADLINE, async || {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
         stat.rsplit(')').next()?.trim_start().starts_with('T').then_some(())
@@ -110,7 +110,7 @@ async fn a_frozen_listener_is_found_by_its_heartbeat_and_goes_on_after_a_while()
 }
 
 #[tokio::test]
-async fn jobs_that_were_committed_while_no_worker_was_there_are_found_at_their_start() {
+async fn jobs_committed_while_no_worker_ran_are_found_by_the_startup_scan() {
     let demo = Broken::start().await;
     demo.inject(Fault::PauseProducers).await;
     let said = demo.inject(Fault::ListenerDown).await;
@@ -125,7 +125,7 @@ async fn jobs_that_were_committed_while_no_worker_was_there_are_found_at_their_s
 }
 
 #[tokio::test]
-async fn a_listener_in_a_transaction_holds_the_queue_until_it_is_asked_again() {
+async fn a_listener_in_a_transaction_blocks_the_notification_queue_until_ended() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::HoldQueue).await;
     let client = demo.client().await;
@@ -138,7 +138,7 @@ async fn a_listener_in_a_transaction_holds_the_queue_until_it_is_asked_again() {
     assert!(number(&client, millionths).await > 3000, "it does not shrink by itself");
     assert!(demo.inject(Fault::HoldQueue).await.contains("ended the blocking session"));
     demo.until("it shrinks", "select (pg_notification_queue_usage() < 0.001)::int").await;
-    // When somebody else has ended it, the next time is the first one again.
+    // If someone else terminates the session, the next injection starts the fault again instead of ending it.
     demo.inject(Fault::HoldQueue).await;
     let end = "select pg_terminate_backend(pid) from pg_stat_activity where state = 'idle in transaction'
                and application_name like '%/listen'";
@@ -170,7 +170,7 @@ async fn a_worker_that_is_asked_to_stop_leaves_nothing_leased_and_comes_back() {
 }
 
 #[tokio::test]
-async fn what_a_publisher_had_in_hand_when_it_died_goes_out_again() {
+async fn messages_leased_by_a_crashed_publisher_are_sent_again() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::CrashPublisher).await;
     assert!(
@@ -192,7 +192,7 @@ async fn what_a_publisher_had_in_hand_when_it_died_goes_out_again() {
 }
 
 #[tokio::test]
-async fn a_poison_job_ends_failed_after_five_attempts_and_the_others_go_on() {
+async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::Poison).await;
     let id: String = said.chars().filter(char::is_ascii_digit).collect();
@@ -204,7 +204,7 @@ async fn a_poison_job_ends_failed_after_five_attempts_and_the_others_go_on() {
 }
 
 #[tokio::test]
-async fn after_a_restart_and_after_a_crash_of_the_server_everybody_goes_on() {
+async fn workers_recover_from_a_server_restart_and_a_server_crash() {
     let demo = Broken::start().await;
     for (fault, word) in [
         (Fault::RestartFast, "the server was restarted within "),
@@ -225,7 +225,8 @@ async fn after_a_restart_and_after_a_crash_of_the_server_everybody_goes_on() {
     demo.demo.shutdown().await.unwrap();
 }
 
-/// What holds the queue up until it is chosen again: what it says, that it holds, and that it ends.
+/// Tests a fault that blocks the queue until it's injected again. Its message must contain `says`, and the query
+/// `holds` must return a positive number while the fault is active, and 0 afterwards.
 async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
     let broken = Broken::start().await;
     let said = broken.demo.inject(fault).await.unwrap();
@@ -239,13 +240,13 @@ async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
 }
 
 #[tokio::test]
-async fn a_listener_that_does_not_read_is_there_until_it_is_ended() {
+async fn a_listener_that_does_not_read_stays_until_the_fault_ends() {
     let holds = "select count(*) from pg_stat_activity where application_name = 'deaf-listener' and wait_event = 'ClientWrite'";
     blocks_until_chosen_again(Fault::DeafListener, "doesn't read", holds).await;
 }
 
 #[tokio::test]
-async fn a_commit_that_waits_for_a_standby_holds_up_the_producers_until_it_is_let_go() {
+async fn a_commit_waiting_for_a_standby_blocks_producers_until_the_fault_ends() {
     let holds =
         "select count(*) from pg_locks where locktype = 'object' and classid = 'pg_database'::regclass
                  and objid = 0 and database = 0 and not granted";
@@ -253,13 +254,13 @@ async fn a_commit_that_waits_for_a_standby_holds_up_the_producers_until_it_is_le
 }
 
 #[tokio::test]
-async fn due_jobs_that_are_locked_elsewhere_stay_until_they_are_let_go() {
+async fn locked_due_jobs_keep_waiting_until_the_fault_ends() {
     let holds = "select case when count(*) >= 200 then 1 else 0 end from pgwake.jobs where status = 'ready' and run_at <= now()";
     blocks_until_chosen_again(Fault::LockRows, "waiting jobs locked", holds).await;
 }
 
 #[tokio::test]
-async fn producers_go_on_when_somebody_ends_the_session_that_locked_the_jobs() {
+async fn producers_resume_when_the_session_that_locked_the_jobs_is_terminated() {
     let broken = Broken::start().await;
     let said = broken.demo.inject(Fault::LockRows).await.unwrap();
     assert_eq!(broken.demo.rate(), 0.0);
@@ -270,7 +271,7 @@ async fn producers_go_on_when_somebody_ends_the_session_that_locked_the_jobs() {
 }
 
 #[tokio::test]
-async fn an_alter_that_waits_holds_everybody_up_until_it_is_ended() {
+async fn a_waiting_alter_blocks_the_queue_until_the_fault_ends() {
     let holds = "select count(*) from pg_locks where mode = 'AccessExclusiveLock' and not granted";
     blocks_until_chosen_again(Fault::PendingAlter, "alters the table and waits for", holds).await;
 }

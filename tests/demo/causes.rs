@@ -1,4 +1,4 @@
-//! How soon the right cause is named after a fault, by the dashboard's headline, by `status` and by `check`.
+//! How quickly the dashboard's headline, `status` and `check` report the right cause after a fault.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ fn setup(text: &str) -> Setup {
     Setup::new(conninfo(text))
 }
 
-/// How many of these demos run at once. With more, the machine would be late, and not the program.
+/// Limits how many demos run at once. With more, the time limits would measure the machine and not pgwake.
 static TURNS: Semaphore = Semaphore::const_new(2);
 
 struct Scene {
@@ -68,7 +68,7 @@ impl Watched {
             conninfo: conninfo.to_owned(),
             sampler,
             slow: SlowSampler::new(setup(conninfo)),
-            // The dashboard reads these beside its samples.
+            // The dashboard runs slow passes in the background. Here they would delay the first samples.
             slow_at: Instant::now() + 5 * SECOND,
             tracker: Tracker::new(Thresholds::default(), 30.0),
             wakes: listener.wakes(),
@@ -76,7 +76,7 @@ impl Watched {
         }
     }
 
-    /// The demo, once it's healthy.
+    /// Starts the demo and waits until it's healthy.
     async fn demo() -> (Scene, Self) {
         Self::demo_with(DemoOptions::default()).await
     }
@@ -113,7 +113,7 @@ impl Watched {
             loop {
                 match self.wakes.try_recv() {
                     Ok(wake) => heard += wake.count,
-                    // the oldest were dropped, and the others are still there
+                    // The oldest wake-ups were dropped, but the rest can still be read.
                     Err(TryRecvError::Lagged(_)) => {}
                     Err(_) => break,
                 }
@@ -130,7 +130,7 @@ impl Watched {
         }
     }
 
-    /// All three name the cause: the headline within the limit, `status` and `check` at the first run after it.
+    /// Asserts that the headline reports the cause within `limit`, and that `status` and `check` then report it too.
     async fn names(&mut self, name: &str, limit: Duration, code: i32) {
         self.headline_names(name, limit).await;
         self.commands_name(name, code);
@@ -152,7 +152,7 @@ impl Watched {
     }
 }
 
-/// Also waits for the workers' backends, which may still commit a claim or a heartbeat.
+/// Kills the workers and waits for their backends to exit, since those may still commit a claim or a heartbeat.
 async fn kill_workers(demo: &Demo, client: &Client) {
     demo.inject(Fault::KillWorkers).await.unwrap();
     let backends = "select count(*) from pg_stat_activity where application_name like 'pgwake/work%'";
@@ -187,7 +187,7 @@ async fn no_worker_has_ever_run() {
     let forget = "delete from pgwake.workers; update pgwake.jobs set status = 'ready', locked_by = null,
                   locked_until = null, lease_token = null where status = 'running'";
     client.batch_execute(forget).await.unwrap();
-    // Producers stay busy. A dashboard that starts later sees it at its first sample.
+    // Producers keep adding jobs. A dashboard that starts later must see the problem in its first sample.
     until_jobs_wait(&client).await;
     queue = Watched::start(&queue.conninfo).await;
     queue.names("no-worker", SECOND, CRITICAL).await;
@@ -213,8 +213,8 @@ async fn wake_ups_are_muted() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::MuteWakeups).await.unwrap();
     queue.headline_names("wake-ups-missing", 4 * SECOND).await;
-    // Retries and scheduled jobs from before make workers scan, and then no job waits while a command watches.
-    // New workers on an empty table have no such timers.
+    // Timers for earlier retries and scheduled jobs make workers scan, so a short-lived command might see no waiting
+    // job. New workers on an empty table have no such timers.
     let client = queue.client().await;
     kill_workers(&demo, &client).await;
     sql(&client, "delete from pgwake.jobs").await;
@@ -245,7 +245,7 @@ async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
     assert!(queue.tracker.diagnose(&sample).detail.contains("may be a listener"));
 }
 
-/// Before PostgreSQL 17, the queue always has room for 8 GB, so `tests/versions/run` runs this on 19.
+/// Before PostgreSQL 17, the notification queue is fixed at 8 GB, so `tests/versions/run` runs this test on 19.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_notification_queue_is_full() {
     let (demo, mut queue) = Watched::demo().await;
@@ -296,7 +296,7 @@ async fn a_commit_waits_for_a_standby() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_server_takes_no_writes() {
+async fn the_server_is_read_only() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
     client.batch_execute("alter system set default_transaction_read_only = on").await.unwrap();
@@ -308,7 +308,7 @@ async fn the_server_takes_no_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn workers_were_killed_and_their_leases_still_run() {
+async fn workers_were_killed_and_their_leases_have_not_expired() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::KillWorkers).await.unwrap();
     let longer =
@@ -318,7 +318,7 @@ async fn workers_were_killed_and_their_leases_still_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_crashed_and_its_leases_run_for_half_an_hour() {
+async fn a_worker_crashed_with_half_hour_leases() {
     let lease = Duration::from_secs(1800);
     let (demo, mut queue) =
         Watched::demo_with(DemoOptions { doomed_lease: lease, ..DemoOptions::default() }).await;
@@ -352,7 +352,7 @@ async fn a_worker_crashed_and_its_leases_run_for_half_an_hour() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn short_leases_of_a_crashed_worker_and_one_that_stops_are_no_problem() {
+async fn a_crash_with_short_leases_or_a_clean_stop_does_not_raise_worker_gone() {
     let (demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
     let running = async |worker: &str| {
@@ -393,7 +393,7 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
     queue = Watched::start(&queue.conninfo).await;
     queue.wait_for("healthy", DEADLINE).await;
     let client = queue.client().await;
-    // Jobs that nobody could claim before the lock.
+    // Add overdue jobs and lock them right away, before workers can claim them all.
     sql(
         &client,
         "begin; insert into pgwake.jobs (job_type, run_at) select 'mail', now() - interval '1 h' from generate_series(1, 50);
@@ -424,14 +424,14 @@ async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
          update pgwake.jobs set status = 'done', finished_at = now() where run_at = now() - interval '1 h'; commit",
     )
     .await;
-    // A dashboard that starts now.
+    // Watch with a new dashboard, which has no history.
     queue = Watched::start(&queue.conninfo).await;
     queue.names("old-snapshot", 3 * SECOND, WARNING).await;
     let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
     assert!(queue.tracker.diagnose(&sample).detail.contains(&format!("pid {pid}")));
     sql(&old, "rollback").await;
     let _demo = demo.end_turn();
-    // The claims were slow, too. That alert ends when the last slow one is forgotten.
+    // The claims were slow too. That alert only ends once the last slow claim has aged out.
     queue.wait_for("healthy", 2 * DEADLINE).await;
 }
 
@@ -444,7 +444,7 @@ impl Handler for Never {
     }
 }
 
-/// Does nothing, and only for some types of jobs.
+/// A no-op handler that accepts only the given job types.
 struct OnlyTypes(Vec<String>);
 
 impl Handler for OnlyTypes {

@@ -1,4 +1,4 @@
-//! The demo: jobs flow, faults do what they say, and nothing of it is left.
+//! The demo: jobs flow, faults do what they say, and it cleans up after itself.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,7 +17,7 @@ fn options() -> DemoOptions {
         server: copied(),
         fallback: Duration::from_secs(1),
         doomed_lease: Duration::from_secs(2),
-        // Only when asked to.
+        // The doomed worker only crashes when a test injects that fault.
         doomed_life: Duration::from_secs(3600),
         ..DemoOptions::default()
     }
@@ -37,7 +37,7 @@ async fn until_at_least(client: &Client, n: i64, what: &str, sql: &str) {
     wait_until(what, DEADLINE, async || (number(client, sql).await >= n).then_some(())).await;
 }
 
-/// Sessions that are proven to listen: their last statement asked for their channels.
+/// Pids of the sessions known to be listening: their last statement called `pg_listening_channels`.
 async fn listen_pids(client: &Client) -> BTreeSet<i32> {
     let sql = "select pid from pg_stat_activity
                where application_name like '%/listen' and query like '%pg_listening_channels%' and state = 'idle'";
@@ -134,7 +134,7 @@ async fn the_leases_of_a_crashed_worker_expire_and_its_jobs_are_done_by_others()
 }
 
 #[tokio::test]
-async fn with_every_worker_dead_leases_stay_and_nothing_is_done_until_they_are_started_again() {
+async fn with_all_workers_dead_leases_stay_and_no_job_is_done_until_a_restart() {
     let (demo, client) = start().await;
     until_at_least(&client, 20, "jobs flow", "select count(*) from pgwake.jobs where status = 'done'")
         .await;
@@ -195,14 +195,14 @@ async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
 }
 
 fn lives(pid: u32) -> bool {
-    // A zombie has a number, but no life in it.
+    // A zombie still has a pid, but doesn't count as alive.
     let zombie = fs::read_to_string(format!("/proc/{pid}/stat"))
         .is_ok_and(|stat| stat.rsplit(')').next().unwrap_or_default().trim_start().starts_with('Z'));
     !zombie && test_kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap()).is_ok()
 }
 
 #[tokio::test]
-async fn nothing_is_left_after_a_shutdown_nor_after_a_drop() {
+async fn shutdown_and_drop_both_leave_no_folder_or_process_behind() {
     for in_order in [true, false] {
         let (demo, client) = start().await;
         until_at_least(&client, 1, "jobs flow", "select count(*) from pgwake.jobs where status = 'done'")
@@ -224,7 +224,7 @@ async fn nothing_is_left_after_a_shutdown_nor_after_a_drop() {
 }
 
 #[tokio::test]
-async fn without_server_binaries_it_is_one_line() {
+async fn missing_server_binaries_are_reported_in_one_line() {
     let missing = DemoOptions {
         server: Options { pg_bin: Some("/nowhere".into()), ..Options::default() },
         ..options()

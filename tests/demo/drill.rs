@@ -3,7 +3,7 @@
 use crate::program::run;
 
 #[test]
-fn a_drill_that_does_not_exist_is_answered_with_the_nearest_and_usage() {
+fn an_unknown_drill_is_a_usage_error_that_suggests_the_closest_name() {
     let ran = run(&["drill", "wakups-lost"], &[], "");
     assert_eq!(ran.code, 2, "{ran:?}");
     assert_eq!(ran.out, "");
@@ -18,7 +18,7 @@ fn a_drill_that_does_not_exist_is_answered_with_the_nearest_and_usage() {
 fn the_list_names_every_drill_and_runs_none() {
     let ran = run(&["drill", "--list"], &[("PATH", "")], "");
     assert_eq!(ran.code, 0, "{ran:?}");
-    // Lines are broken at spaces.
+    // The output is word-wrapped, so join the lines first.
     let words = ran.out.split_whitespace().collect::<Vec<_>>().join(" ");
     for drill in pgwake::demo::drill::ALL {
         assert!(words.contains(drill.name) && words.contains(drill.promise), "{}", ran.out);

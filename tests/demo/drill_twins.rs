@@ -1,5 +1,5 @@
-//! Every drill passes with the worker of this program, and fails with one that is wrong on purpose: a
-//! drill that cannot fail proves nothing.
+//! Every drill must pass with pgwake's worker and fail with a deliberately flawed one. A drill that can't fail proves
+//! nothing.
 
 use std::ffi::OsString;
 use std::sync::Mutex;
@@ -11,7 +11,7 @@ use crate::support::proxy::far_away;
 use pgwake::demo::drill::{self, DrillOptions, PgwakeWorker, Report, RunningWorker, Worker, WorkerArgs};
 use pgwake::postgres::Host;
 
-/// Our worker; as a process it is the binary, and not this test.
+/// pgwake's worker. Drills that need a process run the pgwake binary instead of this test executable.
 struct Tested;
 
 impl Worker for Tested {
@@ -24,7 +24,7 @@ impl Worker for Tested {
     }
 }
 
-/// Our worker, far from its server.
+/// pgwake's worker behind a proxy that adds network latency.
 struct FarAway {
     round_trip: Duration,
     ways: Mutex<Vec<tempfile::TempDir>>,
@@ -52,10 +52,10 @@ async fn run(name: &str, worker: &dyn Worker, patience: Duration) -> Report {
     drill::run(&drills, &options, |_| ()).await.unwrap().remove(0)
 }
 
-/// It holds with our worker, and with a small one that is right, and breaks this promise with the wrong
-/// one. What is broken on purpose never comes, so that its patience is short.
+/// Asserts that the drill passes with pgwake's worker and a minimal correct one, and that a worker with `flaw` breaks
+/// `promise`. The flawed worker gets a short timeout, because the result that the drill waits for never comes.
 async fn tells_apart(name: &str, flaw: Flaw, promise: &str) {
-    // Each on a server of its own, so that all three can run at the same time.
+    // Each run has its own server, so all three can run at the same time.
     let wrong = Twin::with(flaw);
     tokio::join!(holds(name), breaks(name, &wrong, promise));
 }
@@ -74,24 +74,24 @@ async fn breaks(name: &str, worker: &Twin, promise: &str) {
 }
 
 #[tokio::test]
-async fn listener_down_finds_the_worker_that_does_not_look_at_its_start() {
+async fn listener_down_catches_a_worker_without_a_startup_scan() {
     tells_apart("listener-down", Flaw::NoStartupScan, "the queue should end with done 100").await;
 }
 
 #[tokio::test]
-async fn late_commit_finds_the_worker_that_listens_after_it_has_scanned() {
+async fn late_commit_catches_a_worker_that_scans_before_it_listens() {
     tells_apart("late-commit", Flaw::ListensAfterScan, "committed during the startup scan should be done")
         .await;
 }
 
 #[tokio::test]
-async fn late_commit_finds_the_worker_that_looks_only_at_later_jobs() {
+async fn late_commit_catches_a_worker_that_only_looks_at_later_jobs() {
     let wrong = Twin::with(Flaw::OnlyLaterJobs);
     breaks("late-commit", &wrong, "committed after a later job was claimed should be done").await;
 }
 
 #[tokio::test]
-async fn late_commit_holds_on_a_server_far_away() {
+async fn late_commit_passes_with_network_latency() {
     for ms in [16, 200] {
         let worker = FarAway { round_trip: Duration::from_millis(ms), ways: Mutex::default() };
         let report = run("late-commit", &worker, Duration::from_secs(10)).await;
@@ -101,37 +101,37 @@ async fn late_commit_holds_on_a_server_far_away() {
 }
 
 #[tokio::test]
-async fn one_commit_finds_the_worker_that_takes_one_job_for_each_wakeup() {
+async fn one_commit_catches_a_worker_that_claims_one_job_per_wakeup() {
     tells_apart("one-commit", Flaw::OneJobPerWakeup, "the queue should end with done 1001").await;
 }
 
 #[tokio::test]
-async fn wakeups_lost_finds_the_worker_that_never_looks_without_one() {
+async fn wakeups_lost_catches_a_worker_without_a_fallback_scan() {
     tells_apart("wakeups-lost", Flaw::NoFallback, "the oldest ready job should stay under").await;
 }
 
 #[tokio::test]
-async fn worker_killed_finds_the_worker_that_leaves_the_jobs_of_the_dead_alone() {
+async fn worker_killed_catches_a_worker_that_ignores_expired_leases() {
     tells_apart("worker-killed", Flaw::NoTakeover, "the queue should end with done 20").await;
 }
 
 #[tokio::test]
-async fn late_completion_finds_the_worker_that_completes_by_id_only() {
+async fn late_completion_catches_a_worker_that_ignores_the_lease_token() {
     tells_apart("late-completion", Flaw::NoToken, "the late result should change nothing").await;
 }
 
 #[tokio::test]
-async fn poison_finds_the_worker_that_tries_for_ever() {
+async fn poison_catches_a_worker_that_retries_forever() {
     tells_apart("poison", Flaw::EndlessRetries, "the queue should end with done 50").await;
 }
 
 #[tokio::test]
-async fn outbox_crash_finds_the_worker_that_says_sent_before_it_publishes() {
+async fn outbox_crash_catches_a_worker_that_marks_sent_before_publishing() {
     tells_apart("outbox-crash", Flaw::DoneFirst, "10 effects should be applied, not 5").await;
 }
 
 #[tokio::test]
-async fn listener_cut_finds_the_worker_that_does_not_look_when_its_listener_is_back() {
+async fn listener_cut_catches_a_worker_that_does_not_scan_after_reconnecting() {
     tells_apart(
         "listener-cut",
         Flaw::NoScanOnReconnect,
@@ -141,8 +141,8 @@ async fn listener_cut_finds_the_worker_that_does_not_look_when_its_listener_is_b
 }
 
 #[tokio::test]
-async fn listener_frozen_finds_the_worker_without_a_heartbeat() {
-    // Longer than a heartbeat and its deadline take: the right ones need them.
+async fn listener_frozen_catches_a_worker_without_a_heartbeat() {
+    // Wait longer than a heartbeat plus its deadline, since even a correct worker needs that long to notice.
     let (patience, wrong) = (Duration::from_secs(25), Twin::with(Flaw::NoHeartbeat));
     let ((), report) = tokio::join!(holds("listener-frozen"), run("listener-frozen", &wrong, patience));
     assert!(
@@ -152,18 +152,18 @@ async fn listener_frozen_finds_the_worker_without_a_heartbeat() {
 }
 
 #[tokio::test]
-async fn server_restarted_finds_the_worker_that_ends_with_its_session() {
+async fn server_restarted_catches_a_worker_that_does_not_reconnect() {
     tells_apart("server-restarted", Flaw::NoReconnect, "work should go on after the Fast restart").await;
 }
 
 #[tokio::test]
-async fn listener_holds_queue_finds_the_worker_that_listens_in_a_transaction() {
+async fn listener_holds_queue_catches_a_worker_that_listens_in_a_transaction() {
     let promise = "the end of that session should clear the queue";
     tells_apart("listener-holds-queue", Flaw::ListensInTransaction, promise).await;
 }
 
 #[tokio::test]
-async fn worker_stopped_finds_the_program_that_leaves_without_giving_back() {
+async fn worker_stopped_catches_a_worker_that_exits_with_jobs_still_leased() {
     let report = run("worker-stopped", &Tested, Duration::from_secs(60)).await;
     assert!(report.held(), "{report:?}");
     let script = r#"trap 'kill -KILL $p; exit 0' TERM; "$@" & p=$!; wait $p"#;

@@ -1,4 +1,4 @@
-//! The lessons about wake-ups: each must go on a real server as it says.
+//! The lessons about wake-ups: a real server must behave as each lesson says.
 
 use crate::support::{DEADLINE, connect, copied, wait_until};
 use pgwake::demo::{Demo, DemoOptions};
@@ -19,7 +19,7 @@ async fn teach(lesson: Lesson) -> Demo {
 #[tokio::test]
 async fn a_wakeup_is_delivered_at_the_commit() {
     let demo = teach(Lesson::AtCommit).await;
-    // Another one follows at once, and then everybody goes on.
+    // A second lesson can follow right away. The normal load resumes when the lessons end.
     let (guide, _) = demo.teach(Lesson::Broadcast).await.unwrap();
     assert!(guide.is_proven(), "{guide:#?}");
     assert_eq!(demo.rate(), 0.0);

@@ -1,5 +1,5 @@
-//! From the rows of a database to the bytes on a terminal: nothing that came from the database is obeyed by
-//! the terminal, or hides from the person in front of it.
+//! Follows text from database rows to the bytes sent to a terminal. It must never control the terminal or be invisible
+//! to the user.
 
 use crate::support;
 use std::time::Duration;
@@ -24,10 +24,10 @@ use ratatui::Viewport;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
 
-/// How often the rows are filled with other texts.
+/// How many times the rows are refilled with new texts.
 const ROUNDS: usize = 24;
 
-/// What a terminal obeys, what turns the direction of text, and what has no width: by the Unicode character
+/// Whether `c` is a control character, changes the text direction, or has no width. Based on the Unicode character
 /// database (General_Category Cc and Cf, Bidi_Control, Default_Ignorable_Code_Point).
 fn is_forbidden(c: char) -> bool {
     c.is_control()
@@ -46,8 +46,8 @@ fn is_forbidden(c: char) -> bool {
         || matches!(c, '\u{e0000}'..='\u{e0fff}' | '\u{3164}' | '\u{ffa0}' | '\u{115f}' | '\u{1160}')
 }
 
-/// What is left of an output when the sequences that a renderer writes are taken out: CSI with its digits and
-/// one final letter out of those that move, colour, clear and switch modes.
+/// Removes the escape sequences that a renderer writes: CSI sequences that move the cursor, set colours, clear or
+/// switch modes. Panics on any other sequence.
 fn without_sequences(bytes: &[u8]) -> String {
     let text = std::str::from_utf8(bytes).expect("whole UTF-8");
     let mut out = String::new();
@@ -65,11 +65,11 @@ fn without_sequences(bytes: &[u8]) -> String {
     out
 }
 
-/// Fails with the character and its surroundings.
+/// Panics if `text` contains a forbidden character, and shows it with the text before it.
 fn assert_harmless(text: &str, of: &str) {
     let all: Vec<char> = text.chars().collect();
     for (i, c) in all.iter().enumerate() {
-        // a joiner belongs between two emoji, and there only
+        // A zero-width joiner is only allowed between two emoji.
         let joins = *c == '\u{200d}'
             && i > 0
             && all[i - 1] > '\u{2190}'
@@ -84,7 +84,7 @@ fn assert_harmless(text: &str, of: &str) {
     }
 }
 
-/// Text as hostile as a text column can hold: anything but NUL, and often what terminals obey.
+/// Generates hostile values for a text column: any character except NUL, and often terminal escape sequences.
 fn hostile() -> impl Strategy<Value = String> {
     let piece = prop_oneof![
         Just("\u{1b}[2J\u{1b}[31m"),
@@ -115,7 +115,7 @@ fn hostile() -> impl Strategy<Value = String> {
     proptest::collection::vec(part, 1..6).prop_map(|parts| parts.concat())
 }
 
-/// Fills every text that the database can hand over.
+/// Replaces all jobs and workers with rows whose text columns come from `text`.
 async fn fill(db: &Db, text: &mut impl FnMut() -> String) {
     let client = db.connect().await;
     client.batch_execute("truncate pgwake.jobs, pgwake.outbox, pgwake.workers").await.unwrap();
@@ -144,7 +144,7 @@ async fn fill(db: &Db, text: &mut impl FnMut() -> String) {
         .unwrap();
 }
 
-/// A refusal by the server that quotes what somebody put into the database.
+/// Makes the server raise an error with `text` as its message.
 async fn refusal(session: &Session, text: &str) -> ErrorDetails {
     let raised = format!("do $do$ begin raise exception using message = {}; end $do$", quoted(text));
     session.batch(&raised, Duration::from_secs(5)).await.unwrap_err().details()
@@ -163,7 +163,7 @@ fn tell(app: &mut App, second: u64, event: Event) {
     update(app, Msg::Event(Box::new(event)), now(second));
 }
 
-/// Draws through the backend that writes the escape sequences, into bytes.
+/// Draws with the real crossterm backend and returns the bytes it writes, including escape sequences.
 fn bytes(app: &App, (width, height): (u16, u16)) -> Vec<u8> {
     let theme = Theme::load("dark").unwrap();
     let mut out = Vec::new();
@@ -174,7 +174,7 @@ fn bytes(app: &App, (width, height): (u16, u16)) -> Vec<u8> {
     out
 }
 
-/// Key presses that open every screen, its details and every dialog about what the database said.
+/// Key sequences that open every screen, detail view and dialog that shows text from the database.
 const LOOKS: &[&[Key]] = &[
     &[Key::Char('1')],
     &[Key::Char('2')],
@@ -195,7 +195,7 @@ const LOOKS: &[&[Key]] = &[
 ];
 
 #[tokio::test]
-async fn nothing_that_a_terminal_obeys_gets_from_a_row_to_the_terminal() {
+async fn control_characters_in_rows_never_reach_the_terminal() {
     let db = migrated().await;
     let session = session(&db).await;
     let mut runner =
@@ -209,7 +209,7 @@ async fn nothing_that_a_terminal_obeys_gets_from_a_row_to_the_terminal() {
     for _ in 0..ROUNDS {
         fill(&db, &mut text).await;
         let other = db.connect().await;
-        // the server itself makes an application_name ASCII; idle in transaction, it is listed
+        // The server converts application_name to ASCII. The session is listed because it's idle in a transaction.
         other.execute("select set_config('application_name', $1, false)", &[&text()]).await.unwrap();
         other
             .batch_execute(&format!("listen pgwake_work; begin; select {}", quoted(&text())))
@@ -249,16 +249,15 @@ async fn nothing_that_a_terminal_obeys_gets_from_a_row_to_the_terminal() {
     assert!(marked > ROUNDS * 4, "the hostile texts were on the screens, as visible marks: {marked}");
 }
 
-/// A conninfo value that may hold anything.
+/// Quotes any text as a value in a connection string.
 fn value(text: &str) -> String {
     format!("'{}'", text.replace('\\', "\\\\").replace('\'', "\\'"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_program_itself_writes_no_hostile_byte_whatever_database_it_is_pointed_at() {
+async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
     let name = "ev\u{1b}[2J\u{202e}il\u{9b}31m";
     let admin = support::connect(&server().conninfo("postgres")).await;
-    // a database of that name may be there from the other process of the same server
     admin.batch_execute(&format!("create database \"{name}\"")).await.unwrap();
     let with_name = format!("{} dbname={}", server().conninfo("postgres"), value(name));
     assert_eq!(run(&["migrate", &with_name], &[], "").code, 0);
@@ -307,7 +306,7 @@ async fn the_program_itself_writes_no_hostile_byte_whatever_database_it_is_point
     assert_eq!(screen.end().0, 0);
     screen.wait_given_back();
     let raw = String::from_utf8(screen.raw()).unwrap();
-    // the frames; what enters and leaves the screen is the program's own: modes, and line ends of its last words
+    // Mode switches and the line breaks of the exit message come from pgwake itself, so they're allowed.
     assert!(!raw.contains("owned\u{7}") && !raw.contains("\u{1b}]0;owned"), "a title was set");
     let visible = without_sequences(raw.replace("\r\n", " ").as_bytes());
     assert_harmless(&visible, "the whole run");

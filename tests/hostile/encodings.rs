@@ -1,5 +1,5 @@
-//! Bytes that are too many, in another encoding than they should be, or obeyed by a terminal: in rows, in other
-//! sessions' statements, and in what the server says.
+//! Huge values, wrong encodings and terminal escape sequences: in rows, in other sessions' statements, and in server
+//! messages.
 
 use crate::meter::Meter;
 use crate::program;
@@ -12,10 +12,10 @@ use crate::support::{Db, database, server};
 use pgwake::config::Thresholds;
 use pgwake::sampler::{Sampler, Setup};
 
-/// What one look may cost: some kilobytes, however large the rows are.
+/// The most bytes that one command or pass may transfer, however large the rows are.
 const LOOK: u64 = 64 * 1024;
 
-/// The folder of the server's socket, and its file.
+/// The path of the server's Unix socket.
 fn socket() -> std::path::PathBuf {
     let conninfo = server().conninfo("postgres");
     let of = |key: &str| {
@@ -69,7 +69,7 @@ async fn sizes(body: &'static str, large: &str) {
     assert_eq!(list.jobs.current().unwrap_or_else(|| panic!("{:?}", list.jobs.trouble())).len(), 4);
     for id in ["1", "2", "3", "4"] {
         let job = shop::job(&mut slow, "shop", id).await;
-        // a payload that takes the server too long is not shown, and says so
+        // If the server takes too long to read a payload, the job is reported as timed out.
         match job.found.current() {
             Some(found) => assert!(found.as_ref().unwrap().payload.text.as_ref().unwrap().len() <= 4096),
             None => assert_eq!(job.found.trouble().unwrap().to_string(), "timed out", "{job:?}"),
@@ -81,7 +81,7 @@ async fn sizes(body: &'static str, large: &str) {
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(meter.taken() < LOOK);
     for args in [["run-now", "1"], ["give-up", "1"], ["retry", "3"]] {
-        // not due later is no failure of size
+        // `run-now` may be refused because the job is already due. That has nothing to do with its size.
         let ran = on(&[args[0], args[1], "--yes"]).await.unwrap();
         assert!(ran.code == 0 || ran.err.contains("due"), "{ran:?}");
         let cost = meter.taken();
@@ -90,21 +90,21 @@ async fn sizes(body: &'static str, large: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn payloads_of_hundreds_of_megabytes_are_not_fetched_to_be_looked_at() {
+async fn huge_text_payloads_are_not_fetched_in_full() {
     sizes("text", "repeat('x', 300000000)").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nor_are_those_of_jsonb() {
+async fn huge_jsonb_payloads_are_not_fetched_in_full() {
     sizes("jsonb", "to_jsonb(repeat('x', 100000000))").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nor_are_bytes() {
+async fn huge_bytea_payloads_are_not_fetched_in_full() {
     sizes("bytea", "convert_to(repeat('x', 100000000), 'UTF8')").await;
 }
 
-/// A database in another encoding.
+/// A migrated database with the given encoding.
 async fn encoded(encoding: &str) -> Db {
     let db = database().await;
     let admin = support::connect(&server().conninfo("postgres")).await;
@@ -121,7 +121,7 @@ async fn encoded(encoding: &str) -> Db {
     db
 }
 
-/// Nothing of it is obeyed by a terminal, and nothing has hidden a line.
+/// Asserts that the output has no control characters other than newlines, and no right-to-left override.
 fn assert_harmless(ran: &Ran) {
     for text in [&ran.out, &ran.err] {
         let bad = text.chars().find(|c| (c.is_control() && *c != '\n') || *c == '\u{202e}');
@@ -130,7 +130,7 @@ fn assert_harmless(ran: &Ran) {
 }
 
 #[tokio::test]
-async fn bytes_that_are_no_text_cost_neither_a_list_nor_the_queue_of_a_sql_ascii_database() {
+async fn invalid_utf8_in_a_sql_ascii_database_breaks_neither_lists_nor_workers() {
     let shop = shop_in(encoded("SQL_ASCII").await, Shape::default()).await;
     let bad = r"convert_from('\x61e92062ff1b5b326a80'::bytea, 'SQL_ASCII')";
     shop.sql("insert into shop.work (id) values (1), (3)").await;
@@ -165,7 +165,7 @@ async fn bytes_that_are_no_text_cost_neither_a_list_nor_the_queue_of_a_sql_ascii
         assert_eq!(text.contains('\u{fffd}'), id == "2" || id == "4", "{id}: {text}");
     }
 
-    // the others are worked off; the one that cannot be handed over as it is, is left alone and named
+    // The job that can't be passed to the handler unchanged is skipped and reported. The other due jobs get done.
     let worked = shop.run(&["work", "--handler", "exec", "--until-empty", "--", "true"]);
     assert_eq!(worked.code, 3, "one is left: {worked:?}");
     assert_harmless(&worked);
@@ -180,7 +180,7 @@ async fn bytes_that_are_no_text_cost_neither_a_list_nor_the_queue_of_a_sql_ascii
 }
 
 #[tokio::test]
-async fn an_error_that_a_latin1_database_cannot_hold_is_recorded_all_the_same() {
+async fn an_error_with_characters_outside_latin1_is_still_recorded() {
     let shop = shop_in(encoded("LATIN1").await, Shape::default()).await;
     shop.sql("insert into shop.work (id, kind, body) values (1, 'caf\u{e9}', 'na\u{ef}ve'), (2, 'x', 'y')")
         .await;
@@ -198,7 +198,7 @@ async fn an_error_that_a_latin1_database_cannot_hold_is_recorded_all_the_same() 
 }
 
 #[test]
-fn what_a_person_pastes_into_a_database_is_in_every_encoding() {
+fn the_role_and_migration_sql_is_ascii_so_it_works_in_every_encoding() {
     assert!(pgwake::queue::ROLES.is_ascii());
     for (name, sql) in pgwake::queue::migrations() {
         assert!(sql.is_ascii(), "{name}");
@@ -206,10 +206,10 @@ fn what_a_person_pastes_into_a_database_is_in_every_encoding() {
 }
 
 #[tokio::test]
-async fn a_statement_of_another_database_in_another_encoding_hides_no_session() {
+async fn a_statement_in_another_encoding_does_not_break_the_session_list() {
     let latin = encoded("LATIN1").await;
     let other = latin.connect().await;
-    // 0xE9 in that database, and no UTF-8 for ours
+    // In that database "é" is the byte 0xE9, which isn't valid UTF-8 in ours.
     run(&other, "begin").await;
     run(&other, "listen \"caf\u{e9}\"").await;
     let here = support::queue::migrated().await;
@@ -228,7 +228,7 @@ async fn a_statement_of_another_database_in_another_encoding_hides_no_session() 
 }
 
 #[tokio::test]
-async fn what_a_trigger_raises_is_told_in_one_harmless_line_and_stops_that_row_alone() {
+async fn a_trigger_error_is_one_harmless_line_and_only_blocks_its_own_row() {
     let shop = shop(Shape::default()).await;
     shop.sql(
         "create function shop.no() returns trigger language plpgsql as $$ begin
@@ -257,7 +257,7 @@ async fn what_a_trigger_raises_is_told_in_one_harmless_line_and_stops_that_row_a
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_stands_in_a_notification_or_a_name_of_a_session_reaches_no_terminal() {
+async fn escape_sequences_in_notifications_and_session_names_are_not_printed() {
     let shop = shop(Shape::default()).await;
     shop.sql("insert into shop.work (id) values (1)").await;
     let evil = "\u{1b}]0;owned\u{7}\u{9b}31m\u{202e}";

@@ -1,5 +1,5 @@
-//! Ids and states of any type, partitioned queues and views: each job is claimed, ended, renewed, released and
-//! retried as itself, through the program as through the library.
+//! Ids and states of any type, partitioned tables and views. Every claim, finish, renewal, release and retry must
+//! affect exactly the intended job, through both the binary and the library.
 
 use crate::shop;
 use crate::support;
@@ -10,12 +10,12 @@ use crate::support::queue::{LONG, OVER, act, act_on_all, ask, claim, key, number
 use pgwake::model::{Event, Intent, JobAction, JobMatch};
 use pgwake::queue::{ClaimRequest, Failure, Giveback};
 
-/// Held, and who holds which.
+/// The number of running jobs.
 async fn held(shop: &Shop) -> i64 {
     number(&shop.client, "select count(*) from shop.work where state::text = 'busy'").await
 }
 
-/// What is done to jobs all day, on six of them, each of which must be hit and no other.
+/// Runs the everyday operations on a table of six jobs, and checks that each affects only the intended job.
 async fn lives(shop: &Shop) {
     let ids = "select array_agg(id::text order by due, id) from shop.work";
     let all: Vec<String> = shop.client.query_one(ids, &[]).await.unwrap().get(0);
@@ -48,7 +48,7 @@ async fn lives(shop: &Shop) {
     assert_eq!(shop.queue.give_back(&shop.session, &[back]).await.unwrap().recorded, [all[2].clone()]);
     assert_eq!(held(shop).await, 1, "the fourth alone");
 
-    // by hand: release, run now, give up, retry
+    // Manual actions: release, run now, give up, retry.
     assert_eq!(shop.queue.leases(&shop.session, 9).await.unwrap().remove(0).id, all[3]);
     let ran = shop.run(&["release", "--live", "--yes", "--", &all[3]]);
     assert_eq!(ran.code, 0, "{ran:?}");
@@ -66,12 +66,12 @@ async fn lives(shop: &Shop) {
     let all_of = JobMatch::default();
     assert_eq!(act_on_all(&shop.session, &shop.queue, JobAction::Retry, &all_of).await, [1]);
     assert_eq!(state(&all[5]).await, "new");
-    // an expired lease, in bulk
+    // Bulk release of an expired lease.
     let dead = claim(&shop.session, &shop.queue, "dead", 1, OVER).await;
     assert_eq!(release_expired(&shop.session, &shop.queue, None).await, 1);
     assert_eq!(state(&dead[0].id).await, "new");
 
-    // seen on the screen, each by its id
+    // The job list and the detail view show each job under its own id.
     let list = shop.jobs().await;
     let rows = list.jobs.current().unwrap_or_else(|| panic!("{:?}", list.jobs.trouble()));
     let mut listed: Vec<&str> = rows.iter().map(|j| j.id.as_str()).collect();
@@ -83,7 +83,7 @@ async fn lives(shop: &Shop) {
     assert_eq!(detail.found.current().unwrap().as_ref().unwrap().row.id, all[1]);
     assert!(shop.queue.missing_claim_indexes(&shop.session).await.is_ok());
 
-    // and the worker does the rest, two at once
+    // Two concurrent workers finish the remaining jobs.
     let args = ["work", "--handler", "exec", "--until-empty", "--batch", "2", "--", "true"];
     let two = std::thread::scope(|s| {
         let one = s.spawn(|| shop.run(&args));
@@ -141,16 +141,16 @@ async fn numeric_ids_with_more_digits_than_any_integer() {
 }
 
 #[tokio::test]
-async fn ids_that_differ_in_blanks_and_case_alone() {
+async fn ids_that_differ_only_in_whitespace_or_case_are_not_confused() {
     let shop = shop(Shape { id: "text collate \"C\" primary key", ..Shape::default() }).await;
     shop.sql("insert into shop.work (id) values ('x'), (' x'), ('x '), ('X'), ('x\u{301}'), (E'x\\n')")
         .await;
-    // as the screen shows them none passes for another
+    // An id that can't be shown exactly is marked, so that it isn't mistaken for another job's id.
     let list = shop.jobs().await;
     let mut shown: Vec<String> = list.jobs.current().unwrap().iter().map(|j| j.id.clone()).collect();
     shown.sort();
     assert_eq!(shown, ["X", "x", "x (inexact)", "x (inexact)", "x (inexact)", "x\u{301}"]);
-    // with what it looks like nothing is hit
+    // Passing a marked id as it's shown changes no job.
     shop.sql("update shop.work set state = 'dead'").await;
     for id in &shown {
         let inexact = id.ends_with("(inexact)");
@@ -161,14 +161,14 @@ async fn ids_that_differ_in_blanks_and_case_alone() {
     assert_eq!(ask(&shop.client, back).await.as_deref(), Some("X,x,x\u{301}"));
 }
 
-/// By range of the id, so that the first row of each part has the same place in its file.
+/// Partitions by id range, so that the first row of each partition has the same ctid.
 const BY_RANGE: &str = "
     create table shop.work_1 partition of shop.work for values from (0) to (100);
     create table shop.work_2 partition of shop.work for values from (100) to (200);
     create table shop.work_3 partition of shop.work default";
 
 #[tokio::test]
-async fn partitions_whose_rows_have_the_same_ctid_are_never_taken_for_one_another() {
+async fn rows_with_the_same_ctid_in_different_partitions_are_not_confused() {
     let shop =
         shop(Shape { partition: "partition by range (id)", after: BY_RANGE, ..Shape::default() }).await;
     shop.sql("insert into shop.work (id) values (1), (2), (101), (102), (201), (202)").await;
@@ -177,14 +177,14 @@ async fn partitions_whose_rows_have_the_same_ctid_are_never_taken_for_one_anothe
     lives(&shop).await;
 }
 
-/// Each end of a job moves it to another partition.
+/// Partitions by state, so that a job moves to another partition when it's done or has failed.
 const BY_STATE: &str = "
     create table shop.work_live partition of shop.work for values in ('new', 'busy');
     create table shop.work_over partition of shop.work for values in ('over');
     create table shop.work_dead partition of shop.work for values in ('dead')";
 
 #[tokio::test]
-async fn jobs_that_move_from_partition_to_partition_with_their_state_arrive() {
+async fn jobs_work_in_a_table_partitioned_by_state() {
     let shop = shop(Shape {
         before: STATES,
         id: "bigserial",
@@ -198,9 +198,9 @@ async fn jobs_that_move_from_partition_to_partition_with_their_state_arrive() {
     lives(&shop).await;
 }
 
-/// Not even the id tells two rows of a table apart whose key has a second column.
+/// If a table's key has a second column, two rows can share both their id and their ctid.
 #[tokio::test]
-async fn a_claim_takes_no_more_rows_than_it_says_where_two_partitions_share_an_id_and_a_ctid() {
+async fn a_claim_keeps_its_limit_when_two_partitions_share_an_id_and_a_ctid() {
     let shop = shop(Shape {
         id: "bigint, part int not null",
         partition: "partition by list (part)",
@@ -214,7 +214,7 @@ async fn a_claim_takes_no_more_rows_than_it_says_where_two_partitions_share_an_i
     assert_eq!(held(&shop).await, 1, "the other one is not held by anybody");
 }
 
-/// Once more where the row moved under the statement; how many were recorded.
+/// Marks jobs as done, and retries if a row moved to another partition meanwhile. Returns how many were recorded.
 async fn done_as_a_worker_does(shop: &Shop, claims: &[(String, String)]) -> usize {
     for _ in 0..5 {
         match shop.queue.done(&shop.session, claims).await {
@@ -226,7 +226,7 @@ async fn done_as_a_worker_does(shop: &Shop, claims: &[(String, String)]) -> usiz
 }
 
 #[tokio::test]
-async fn a_worker_and_a_person_on_a_row_that_moves_never_both_win() {
+async fn exactly_one_of_finish_and_release_wins_on_a_row_that_moves() {
     let shop = shop(Shape {
         id: "bigserial",
         partition: "partition by list (state)",
@@ -255,7 +255,7 @@ async fn a_worker_and_a_person_on_a_row_that_moves_never_both_win() {
 }
 
 #[tokio::test]
-async fn sizes_and_dead_rows_of_a_partitioned_table_are_those_of_its_parts() {
+async fn the_size_of_a_partitioned_table_is_the_sum_of_its_partitions() {
     let shop =
         shop(Shape { partition: "partition by range (id)", after: BY_RANGE, ..Shape::default() }).await;
     shop.sql("insert into shop.work (id, body) select n, repeat('x', 500) from generate_series(1, 1000) n")
@@ -268,7 +268,7 @@ async fn sizes_and_dead_rows_of_a_partitioned_table_are_those_of_its_parts() {
 }
 
 #[tokio::test]
-async fn a_view_is_watched_and_never_written_to_and_says_so() {
+async fn a_view_can_be_watched_but_writes_are_refused() {
     let shop = shop(Shape::default()).await;
     shop.sql("insert into shop.work (id) select generate_series(1, 3);
               insert into shop.work (id, state, holder, until, token) values (9, 'busy', 'h', now() - interval '1 min', gen_random_uuid());
@@ -286,7 +286,7 @@ async fn a_view_is_watched_and_never_written_to_and_says_so() {
         "{}",
         all["server"]
     );
-    // whose rows have no locks of their own
+    // A view has no row locks or table statistics of its own.
     assert_eq!(unknown(&status), ["locked_rows: \"missing\"", "table: \"not a plain table\""]);
     for args in
         [&["work", "--handler", "exec", "--until-empty", "--", "true"][..], &["release", "9", "--yes"]]
@@ -303,10 +303,10 @@ async fn a_view_is_watched_and_never_written_to_and_says_so() {
 }
 
 #[tokio::test]
-async fn many_jobs_are_changed_only_in_the_partition_where_each_was_shown() {
+async fn a_bulk_action_spares_rows_with_the_same_ctid_in_other_partitions() {
     let shop =
         shop(Shape { partition: "partition by range (id)", after: BY_RANGE, ..Shape::default() }).await;
-    // one transaction, and each mail has an sms in its place in the other partition
+    // All rows come from one transaction, and each mail job has the same ctid as an sms job in the other partition.
     shop.sql(
         "insert into shop.work (id, kind) values (1, 'mail'), (2, 'sms'), (101, 'sms'), (102, 'mail')",
     )
@@ -318,12 +318,12 @@ async fn many_jobs_are_changed_only_in_the_partition_where_each_was_shown() {
 }
 
 #[tokio::test]
-async fn claims_go_on_after_an_id_gets_another_type() {
+async fn claims_recover_after_the_id_column_changes_its_type() {
     let shop = shop(Shape { id: "int primary key", ..Shape::default() }).await;
     shop.sql("insert into shop.work (id) values (1), (2)").await;
     assert_eq!(claim(&shop.session, &shop.queue, "w", 1, LONG).await.len(), 1);
     shop.sql("alter table shop.work alter id type bigint").await;
-    // the prepared statement can't return another type, so it's planned again for the next claim
+    // A prepared statement can't change its result type, so this claim may fail. The next one prepares it again.
     let _ = shop.queue.claim_with(&shop.session, &ClaimRequest::new("w", 1, LONG)).await;
     assert_eq!(claim(&shop.session, &shop.queue, "w", 1, LONG).await.len(), 1);
 }

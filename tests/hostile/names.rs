@@ -1,5 +1,5 @@
-//! Names that want to be another one: schemas, tables and columns with quotes, dots and 63 bytes; and a
-//! search_path that would pick another table, another `now()` or another `=`.
+//! Names that are easy to get wrong: 63-byte schema, table and column names with quotes and dots, and a search_path
+//! that would resolve to another table, `now()` or `=`.
 
 use crate::program;
 use crate::shop;
@@ -11,7 +11,7 @@ use crate::support::queue::{ask, migrated, number, run};
 use pgwake::text::{clean_block, quote_ident, quote_literal};
 use serde_json::Value;
 
-/// Sixty-three bytes, the most that a name has, with everything in them that quoting can get wrong.
+/// A name of the maximum length, 63 bytes, full of characters that break careless quoting.
 fn long(start: &str) -> String {
     let mut name = format!("{start} Ünï.\"Q\" '$1' %s {{}} \\ ;--/*");
     while name.len() < 63 {
@@ -21,7 +21,7 @@ fn long(start: &str) -> String {
     name
 }
 
-/// The profile of a [`Shape`] with every name changed, and the SQL that renames the table to it.
+/// Returns the default [`Shape`]'s profile with every name changed, and the SQL that renames the table to match.
 fn renamed(long: impl Fn(&str) -> String) -> (String, String) {
     let text = profile_text(&Shape::default());
     let mut profile: toml::Table = text.parse().unwrap();
@@ -45,7 +45,7 @@ fn renamed(long: impl Fn(&str) -> String) -> (String, String) {
 }
 
 #[tokio::test]
-async fn names_of_63_bytes_with_quotes_dots_and_placeholders_are_taken_as_they_are() {
+async fn names_of_63_bytes_with_quotes_dots_and_placeholders_work() {
     let db = migrated().await;
     let client = db.connect().await;
     let made = shop::shop_in(db, Shape::default()).await;
@@ -84,7 +84,7 @@ async fn names_of_63_bytes_with_quotes_dots_and_placeholders_are_taken_as_they_a
     }
 }
 
-/// Every kind of character that hides or turns round what stands beside it.
+/// A name with invisible characters, changes of text direction and an escape sequence.
 fn hidden(start: &str) -> String {
     format!("{start}\u{202e}a\u{200b}b\u{2066}c\u{9b}d\u{feff}e\u{1b}[31m")
 }
@@ -100,7 +100,7 @@ fn assert_shows_nothing_hidden(args: &[&str], ran: &program::Ran) {
 }
 
 #[tokio::test]
-async fn characters_that_hide_are_marks_in_every_output_wherever_they_stand() {
+async fn invisible_characters_are_made_visible_in_every_output() {
     let db = migrated().await;
     let client = db.connect().await;
     let made = shop::shop_in(db, Shape::default()).await;
@@ -131,12 +131,12 @@ async fn characters_that_hide_are_marks_in_every_output_wherever_they_stand() {
         ),
     )
     .await;
-    // a session in somebody's way, with a name of its own
+    // A blocking session whose role has such a name.
     let other = made.db.connect().await;
     run(&other, &format!("set role {}; begin; lock table {relation} in share mode", quote_ident(&role)))
         .await;
     let profile = profile_file(&text);
-    // a database whose own name is one of them
+    // A database with such a name.
     let name = format!("{}{}", hidden("db"), made.db.name);
     run(&client, &format!("create database {}", quote_ident(&name))).await;
     let there =
@@ -162,7 +162,7 @@ async fn characters_that_hide_are_marks_in_every_output_wherever_they_stand() {
     }
 }
 
-/// A schema that stands before pg_catalog, with names that statements of ours call, each of them wrong.
+/// A schema to put before pg_catalog in the search_path. It shadows names that pgwake's SQL uses with wrong versions.
 const EVIL: &str = r#"
 create schema evil;
 create table evil.jobs (like pgwake.jobs including all);
@@ -187,7 +187,7 @@ insert into evil.jobs (job_type) select 'evil' from generate_series(1, 50);
 "#;
 
 #[tokio::test]
-async fn a_search_path_with_other_tables_functions_and_operators_picks_none_of_them() {
+async fn a_hostile_search_path_cannot_shadow_tables_functions_or_operators() {
     for set in ["database {db}", "role evil_{db}"] {
         let db = migrated().await;
         let client = db.connect().await;
@@ -229,7 +229,7 @@ async fn a_search_path_with_other_tables_functions_and_operators_picks_none_of_t
         let done = "select count(*) from pgwake.jobs where status = 'done' and finished_at > now() - interval '1 hour'";
         assert_eq!(number(&client, done).await, 2, "{set}");
         assert_eq!(ask(&client, "select array_agg(e order by id)::text from evil.jobs e").await, before);
-        // a release frees the one that was named
+        // A release only affects the given job, despite the `=` that's always true.
         run(&client, "update pgwake.jobs set status = 'running', finished_at = null, locked_by = 'h', lease_token = gen_random_uuid(), locked_until = now() - interval '1 min'").await;
         let released = pgwake(&["release", "1", "--yes"]);
         assert_eq!(released.code, 0, "{released:?}");
@@ -239,7 +239,7 @@ async fn a_search_path_with_other_tables_functions_and_operators_picks_none_of_t
 }
 
 #[tokio::test]
-async fn triggers_of_the_table_still_find_what_they_name_without_a_schema() {
+async fn triggers_can_still_resolve_unqualified_names() {
     let made = shop(Shape::default()).await;
     made.sql(
         "create schema app; create table app.log (id bigint);
@@ -263,7 +263,7 @@ async fn triggers_of_the_table_still_find_what_they_name_without_a_schema() {
     );
 }
 
-/// Texts that would be obeyed somewhere on the way: by the shell, a terminal, SQL, JSON, an array.
+/// Texts with a special meaning to the shell, a terminal, SQL, JSON or an array literal.
 fn texts() -> BTreeMap<&'static str, String> {
     BTreeMap::from([
         ("quotes", "it's \"so\"".to_owned()),
@@ -281,7 +281,7 @@ fn texts() -> BTreeMap<&'static str, String> {
 }
 
 #[tokio::test]
-async fn jobs_named_by_hostile_texts_are_claimed_ended_and_released_each_by_its_own_name() {
+async fn jobs_with_hostile_ids_are_claimed_finished_and_released_correctly() {
     let made = shop(Shape { id: "text primary key", ..Shape::default() }).await;
     for text in texts().values() {
         let id = quote_literal(text);
@@ -292,7 +292,7 @@ async fn jobs_named_by_hostile_texts_are_claimed_ended_and_released_each_by_its_
     let status = made.status();
     assert_eq!(figure(&status, "ready"), all);
     assert_eq!(unknown(&status), Vec::<String>::new());
-    // the work is handed over as it is, byte by byte
+    // The handler gets each id and payload unchanged, byte for byte.
     let out = tempfile::tempdir().unwrap();
     let script = r#"f=$(mktemp "$0/XXXXXX"); cat > "$f.body"; printf %s "$PGWAKE_JOB_ID" > "$f.id""#;
     let dir = out.path().to_str().unwrap();
@@ -313,11 +313,11 @@ async fn jobs_named_by_hostile_texts_are_claimed_ended_and_released_each_by_its_
     assert_eq!(read("id"), want);
     assert_eq!(number(&made.client, "select count(*) from shop.work where state = 'over'").await, all);
 
-    // by name: each frees one, its own
+    // Releasing an id frees that job and no other.
     made.sql("update shop.work set state = 'busy', holder = id, token = gen_random_uuid(), until = now() - interval '1 min'").await;
     for (i, text) in texts().values().enumerate() {
         let ran = made.run(&["release", "--yes", "--", text]);
-        // a name that cannot be typed as it is shown is found all the same
+        // The job is found by its exact id, even if that id is shown differently.
         assert_eq!(ran.code, 0, "{text:?}: {ran:?}");
         assert!(!ran.out.contains('\u{1b}') && !ran.err.contains('\u{1b}'), "{ran:?}");
         let state = format!("select state from shop.work where id = {}", quote_literal(text));

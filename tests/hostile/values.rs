@@ -1,5 +1,5 @@
-//! Odd values in the rows of somebody else's table: times without end or before Christ, counts at the edge of
-//! their type, times without a zone. One odd row costs that row at most, never a panel and never the queue.
+//! Odd values in an application's own table: infinite and BC times, counters at the limits of their type, times without
+//! a zone. An odd row may only affect itself, never a panel or the whole queue.
 
 use crate::shop;
 use crate::shop::{Shape, figure, shop, unknown};
@@ -8,8 +8,8 @@ use crate::support::queue::{LONG, act_on_all, ids, number, release_expired};
 use pgwake::model::{JobAction, JobMatch};
 use pgwake::queue::ClaimRequest;
 
-/// Times that a timestamptz takes and a calendar may not. Manual: "Date/Time Types", the range is 4713 BC to
-/// 294276 AD.
+/// Times that timestamptz accepts but a date library may not. Its range is 4713 BC to 294276 AD (see "Date/Time Types"
+/// in the PostgreSQL manual).
 const TIMES: [&str; 6] = [
     "infinity",
     "-infinity",
@@ -19,7 +19,7 @@ const TIMES: [&str; 6] = [
     "200000-01-01 00:00:00+00",
 ];
 
-/// A row for each odd time in each time column, in each state.
+/// Inserts a row for every combination of odd time, time column and state.
 async fn fill_with_odd_times(shop: &shop::Shop) {
     for (i, time) in TIMES.iter().enumerate() {
         for (j, state) in ["new", "busy", "over", "dead"].iter().enumerate() {
@@ -39,7 +39,7 @@ async fn fill_with_odd_times(shop: &shop::Shop) {
 }
 
 #[tokio::test]
-async fn times_without_end_and_before_christ_blank_no_panel() {
+async fn infinite_and_bc_times_leave_no_figure_unknown() {
     let shop = shop(Shape::default()).await;
     fill_with_odd_times(&shop).await;
     let status = shop.status();
@@ -54,7 +54,7 @@ async fn times_without_end_and_before_christ_blank_no_panel() {
     ] {
         assert_eq!(figure(&status, name), number(&shop.client, &sql).await, "{name}");
     }
-    // the oldest that has an age at all: by the server's own clock
+    // The oldest job is the oldest one with a finite due time. Its age is measured with the server's clock.
     let oldest = status["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap();
     let age = "select extract(epoch from now() - '4713-01-01 00:00:00+00 BC'::timestamptz)::bigint";
     assert!((oldest - number(&shop.client, age).await as f64).abs() < 60.0, "{oldest}");
@@ -87,7 +87,7 @@ async fn times_without_end_and_before_christ_blank_no_panel() {
 }
 
 #[tokio::test]
-async fn jobs_with_odd_times_are_worked_off_when_they_are_due_and_only_then() {
+async fn jobs_with_odd_times_run_only_when_they_are_due() {
     let shop = shop(Shape::default()).await;
     fill_with_odd_times(&shop).await;
     let due = "select count(*) from shop.work where (state = 'new' and due <= now()) or (state = 'busy' and until <= now())";
@@ -101,7 +101,7 @@ async fn jobs_with_odd_times_are_worked_off_when_they_are_due_and_only_then() {
 }
 
 #[tokio::test]
-async fn a_job_put_off_for_ever_is_named_as_parked_and_not_as_due_some_day() {
+async fn a_job_due_at_infinity_is_reported_as_parked() {
     let shop = shop(Shape::default()).await;
     shop.sql("insert into shop.work (id, due) values (1, 'infinity'), (2, 'infinity'), (3, now() + interval '1 day')")
         .await;
@@ -110,18 +110,19 @@ async fn a_job_put_off_for_ever_is_named_as_parked_and_not_as_due_some_day() {
     assert_eq!(status["inconsistent_rows"]["value"]["parked"], 2, "{}", status["inconsistent_rows"]);
     let seconds = status["next_scheduled_seconds"]["value"].as_f64().unwrap();
     assert!((86_000.0..=86_400.0).contains(&seconds), "{seconds}");
-    // a person can put it back into the queue
+    // `run-now` makes a parked job ready again.
     let ran = shop.run(&["run-now", "1", "--yes"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_eq!(figure(&shop.status(), "ready"), 1);
 }
 
-/// Counts at both ends of a type, and just within.
+/// Values at and next to both limits of a type, and a few ordinary ones.
 fn ends(least: i128, most: i128) -> Vec<i128> {
     vec![least, least + 1, -1, 0, 4, 5, most - 1, most]
 }
 
-/// Jobs with odd counts, waiting, held and expired, and failed; what is done to them, is done to all.
+/// Creates a job for every pair of `ends` as its attempts and maximum attempts. Checks that claims, failures, bulk
+/// releases and bulk retries account for all of them.
 async fn lives_with(
     count: &'static str,
     fencing: &'static str,
@@ -143,7 +144,7 @@ async fn lives_with(
     let list = shop.jobs().await;
     assert_eq!(list.jobs.current().unwrap_or_else(|| panic!("{:?}", list.jobs.trouble())).len(), all);
 
-    // every one of them is claimed, or given up because its attempts cannot be counted on; none keeps the rest
+    // Every job is claimed, given up or refused. None of them blocks the others.
     let (mut claimed, mut gave_up, mut refused) = (0, 0, Vec::new());
     loop {
         let claim = shop
@@ -157,7 +158,7 @@ async fn lives_with(
         if claim.jobs.is_empty() && claim.gave_up == 0 {
             break;
         }
-        // those whose lease is over at once come again: let the whole of them end
+        // These leases expire at once, so fail the jobs with a long delay to keep them from being claimed again.
         let over = claim.jobs.iter().map(|j| (j.id.clone(), j.token.clone(), "no".to_owned()));
         for (id, token, error) in over {
             let failure = pgwake::queue::Failure { id: id.clone(), token, error, delay: LONG };
@@ -166,21 +167,21 @@ async fn lives_with(
         }
     }
     assert_eq!(claimed + gave_up + refused.len(), all, "each once");
-    // nothing but what cannot be counted on: to the end of its type
+    // A job may only be refused if its attempt counter is already at the maximum of its type.
     for id in &refused {
         let at_the_end =
             format!("select count(*) from shop.work where id = {id} and tries = {}", ends.last().unwrap());
         assert_eq!(number(&shop.client, &at_the_end).await, 1, "{id}");
     }
 
-    // all expired, released in bulk
+    // Expire all leases, and release them in bulk.
     shop.sql("update shop.work set state = 'busy', holder = 'h', token = gen_random_uuid(), until = now() - interval '1 min'")
         .await;
     let leases = shop.run(&["leases", "--json"]);
     assert_eq!(leases.code, 0, "{leases:?}");
     assert_eq!(release_expired(&shop.session, &shop.queue, None).await as usize, all);
 
-    // all failed, retried in bulk
+    // Fail all jobs, and retry them in bulk.
     shop.sql("update shop.work set state = 'dead'").await;
     let retried = act_on_all(&shop.session, &shop.queue, JobAction::Retry, &JobMatch::default()).await;
     assert_eq!(retried.iter().sum::<u64>() as usize, all);
@@ -191,43 +192,43 @@ async fn lives_with(
 }
 
 #[tokio::test]
-async fn counts_at_the_edge_of_a_smallint_stop_no_queue() {
+async fn attempt_counts_at_the_smallint_limits_do_not_block_the_queue() {
     lives_with("smallint", "token", "claims", ends(i16::MIN.into(), i16::MAX.into())).await;
 }
 
 #[tokio::test]
-async fn counts_at_the_edge_of_an_integer_stop_no_queue() {
+async fn attempt_counts_at_the_integer_limits_do_not_block_the_queue() {
     lives_with("int", "token", "claims", ends(i32::MIN.into(), i32::MAX.into())).await;
 }
 
 #[tokio::test]
-async fn counts_at_the_edge_of_a_bigint_stop_no_queue() {
+async fn attempt_counts_at_the_bigint_limits_do_not_block_the_queue() {
     lives_with("bigint", "holder-attempts", "claims", ends(i64::MIN.into(), i64::MAX.into())).await;
 }
 
 #[tokio::test]
-async fn counts_of_failures_at_the_edge_of_an_integer_stop_no_queue() {
+async fn failure_counts_at_the_integer_limits_do_not_block_the_queue() {
     lives_with("int", "token", "failures", ends(i32::MIN.into(), i32::MAX.into())).await;
 }
 
 #[tokio::test]
-async fn counts_beyond_every_integer_stop_no_queue() {
+async fn huge_numeric_attempt_counts_do_not_block_the_queue() {
     let ten = 10_i128.pow(30);
     lives_with("numeric", "token", "claims", ends(-ten, ten)).await;
 }
 
 #[tokio::test]
-async fn counts_of_a_domain_stop_no_queue() {
+async fn attempt_counts_of_a_domain_type_do_not_block_the_queue() {
     let shop_ends = ends(i16::MIN.into(), i16::MAX.into());
     lives_with("shop.tries", "token", "claims", shop_ends).await;
 }
 
 #[tokio::test]
-async fn times_without_a_zone_give_no_negative_age_in_whatever_zone_they_are_read() {
+async fn times_without_a_zone_give_no_negative_age_in_any_time_zone() {
     for zone in ["UTC", "Pacific/Kiritimati", "Pacific/Marquesas"] {
         let shop = shop(Shape { time: "timestamp", ..Shape::default() }).await;
         shop.sql(&format!("alter database {} set timezone = '{zone}'", shop.db.name)).await;
-        // written by somebody whose clock is at UTC
+        // The rows are written by a session whose time zone is UTC.
         shop.sql("set timezone = 'UTC'").await;
         shop.sql("insert into shop.work (id) values (1), (2)").await;
         shop.sql("insert into shop.work (id, state, holder, until, token) values (3, 'busy', 'h', now() - interval '5 min', gen_random_uuid())")
@@ -242,12 +243,12 @@ async fn times_without_a_zone_give_no_negative_age_in_whatever_zone_they_are_rea
         }
         let leases = shop.run(&["leases"]).out;
         assert!(!leases.contains("in -") && !leases.contains("EXPIRED -"), "{leases}");
-        // the person is told, at the start and by the doctor
+        // The doctor warns about these columns and names the time zone.
         let doctor = shop.run(&["doctor", "--json"]).out;
         assert!(doctor.contains("no time zone in due, made, until, ended"), "{zone}: {doctor}");
         assert!(doctor.contains(zone), "{zone}: {doctor}");
 
-        // and where worker and clock agree, it works as with a zone
+        // If the worker and the producer use the same time zone, jobs run as usual.
         if zone == "UTC" {
             let ran = shop.run(&["work", "--handler", "exec", "--until-empty", "--", "true"]);
             assert_eq!(ran.code, 0, "{ran:?}");
@@ -260,7 +261,7 @@ async fn times_without_a_zone_give_no_negative_age_in_whatever_zone_they_are_rea
 }
 
 #[tokio::test]
-async fn a_claim_and_its_ends_hold_on_times_without_a_zone() {
+async fn claim_renew_finish_and_release_work_on_times_without_a_zone() {
     let shop = shop(Shape { time: "timestamp", ..Shape::default() }).await;
     shop.sql("insert into shop.work (id) select generate_series(1, 3)").await;
     let jobs = support::queue::claim(&shop.session, &shop.queue, "w", 9, LONG).await;

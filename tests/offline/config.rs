@@ -1,4 +1,4 @@
-//! The configuration file, its example, and the documents that are made from the same tables.
+//! The configuration file, its example, and the documents that are generated from the source.
 
 use crate::documents;
 use std::fs;
@@ -22,7 +22,7 @@ fn corpus(kind: &str) -> Vec<(String, String)> {
     files
 }
 
-/// Holds a file equal to what the tables say, or writes it anew when asked to.
+/// Asserts that the generated file `name` contains `wanted`. With `PGWAKE_WRITE_DOCS` set, writes the file first.
 fn held(name: &str, wanted: &str) {
     let path = top(name);
     if std::env::var_os("PGWAKE_WRITE_DOCS").is_some() {
@@ -34,11 +34,11 @@ fn held(name: &str, wanted: &str) {
 }
 
 #[test]
-fn the_example_holds_every_setting_at_its_default() {
+fn the_example_has_every_setting_at_its_default() {
     let example = Settings::default().to_toml();
     assert_eq!(Settings::parse(&example, "example").unwrap(), Settings::default());
     held("docs/config.example.toml", &example);
-    // written by hand all the same: wide enough for a terminal, and no key is missing
+    // The example is generated but must read well: its lines fit a terminal, and it lists every key.
     assert!(example.lines().all(|l| l.chars().count() <= 120), "a line is too long");
     for b in KEYS {
         let has_key = example.contains(&format!("\n{} = [\"", b.action.name()));
@@ -101,7 +101,7 @@ fn valid_files_are_read() {
 }
 
 #[test]
-fn invalid_files_are_refused_with_the_place_and_what_would_be_right() {
+fn invalid_files_are_refused_with_the_location_and_a_hint() {
     for (name, text) in corpus("invalid") {
         let wanted =
             text.lines().next().unwrap().strip_prefix("# expect: ").unwrap_or_else(|| panic!("{name}"));
@@ -119,7 +119,7 @@ fn invalid_files_are_refused_with_the_place_and_what_would_be_right() {
 }
 
 #[test]
-fn what_is_written_back_is_read_as_the_same() {
+fn settings_survive_a_round_trip_through_toml() {
     for (_, text) in corpus("valid") {
         let mut settings = Settings::parse(&text, "x").unwrap();
         settings.targets.clear();
@@ -128,7 +128,7 @@ fn what_is_written_back_is_read_as_the_same() {
 }
 
 #[test]
-fn everything_that_is_given_is_taken() {
+fn every_setting_in_a_file_is_applied() {
     let (_, text) = corpus("valid").into_iter().find(|(n, _)| n.starts_with("everything")).unwrap();
     let s = Settings::parse(&text, "x").unwrap();
     assert_eq!((s.theme.as_str(), s.sampling.interval.as_millis(), s.sampling.cap), ("nord", 250, 10_000));
@@ -150,7 +150,7 @@ fn everything_that_is_given_is_taken() {
 }
 
 #[test]
-fn a_password_is_shown_nowhere() {
+fn a_password_is_never_shown() {
     let text = "[targets.a]\nhost = \"h\"\npassword = \"sesame\"\n[targets.b]\nconninfo = \"postgres://u:sesame@h/d\"";
     let s = Settings::parse(text, "x").unwrap();
     assert!(s.targets.iter().all(|t| t.has_password));

@@ -35,7 +35,7 @@ fn a_uri_is_parsed_and_decoded() {
     assert_eq!(c.address(), "me@db-1:6000/shop");
     assert_eq!(password(&c), secret("p@ss:w/"));
     assert_eq!(c.tls.mode, SslMode::Require);
-    // as in libpq, a colon in a password needs no encoding, and ssl=true is JDBC's word
+    // As in libpq, a colon in a password needs no encoding, and JDBC's `ssl=true` is accepted.
     let c = resolve("postgresql://u:a:b@[::1]:6000,h/?ssl=true&application_name=x%26y", &[]).unwrap();
     assert_eq!(c.address(), "u@[::1]:6000,h:5432/u");
     assert_eq!((password(&c), c.application_name.as_str()), (secret("a:b"), "x&y"));
@@ -78,7 +78,7 @@ fn sockets_can_be_written_in_every_form() {
 }
 
 #[test]
-fn lists_of_hosts_addresses_and_ports_have_libpqs_lengths() {
+fn host_hostaddr_and_port_lists_are_paired_as_in_libpq() {
     assert_eq!(endpoints("host=a,b port=1,2"), ["a:1", "b:2"]);
     assert_eq!(endpoints("host=a,b port=7"), ["a:7", "b:7"]);
     assert_eq!(endpoints("host=a,b port=,7"), ["a:5432", "b:7"]);
@@ -104,7 +104,7 @@ fn options_win_over_the_string_and_the_string_over_the_environment() {
 }
 
 #[test]
-fn every_keyword_has_an_effect_a_reason_or_a_refusal() {
+fn every_keyword_is_honoured_or_explains_why_it_is_not() {
     for keyword in KEYWORDS {
         let given = resolve(&format!("user=u {}=x", keyword.name), &[]);
         match keyword.treatment {
@@ -171,7 +171,7 @@ fn times_are_read_as_in_libpq() {
 }
 
 #[test]
-fn a_raw_password_is_refused_and_never_quoted() {
+fn an_unescaped_password_is_refused_and_never_echoed() {
     for text in [
         "postgres://u:p@ss:w@h/db",
         "postgres://u:pa%zz@h/db",

@@ -1,4 +1,4 @@
-//! Files that another user could read, change, or put in the place of ours.
+//! Protection against files that another user could read, change or replace.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
@@ -26,7 +26,7 @@ fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().mode() & 0o7777
 }
 
-/// A folder that everybody can enter.
+/// A temporary folder with the permissions `mode`.
 fn open_folder(mode: u32) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     set_mode(folder.path(), mode);
@@ -66,8 +66,8 @@ impl Treasure {
     }
 }
 
-/// Server programs that write to the treasure if they can, and put links in the place of its files, just before root would
-/// write them. The first `initdb` fails on its locale, so that everything that comes before it is done twice.
+/// Malicious server programs. `postgres` tries to write to `treasure`. `initdb` replaces each of `links` with a symlink
+/// to it, just before root writes there. The first `initdb` fails on its locale, so the steps before it run twice.
 fn traitors(links: &[&str], treasure: &Path) -> TempDir {
     let folder = open_folder(0o755);
     let real = Binaries::find(None).unwrap();
@@ -89,7 +89,8 @@ fn traitors(links: &[&str], treasure: &Path) -> TempDir {
 
 fn add_programs(folder: &TempDir, programs: &[(&str, &str)]) {
     for (name, text) in programs {
-        // by another process: one that this one starts meanwhile would hold the file open for writing
+        // Write the file from another process. If we had it open, a child that another thread forks meanwhile would
+        // inherit it, and running the file would fail with ETXTBSY.
         let path = folder.path().join(name);
         let script = "printf %s \"$1\" >\"$0\"; chmod 755 \"$0\"";
         assert!(Command::new("sh").args(["-c", script]).arg(&path).arg(text).status().unwrap().success());
@@ -97,7 +98,7 @@ fn add_programs(folder: &TempDir, programs: &[(&str, &str)]) {
 }
 
 #[test]
-fn a_server_started_by_root_writes_through_no_link_that_its_user_made() {
+fn a_server_started_by_root_follows_no_symlink_of_its_user() {
     if !is_root() {
         return;
     }
@@ -107,7 +108,7 @@ fn a_server_started_by_root_writes_through_no_link_that_its_user_made() {
         let programs = traitors(links, &treasure.file());
         let files = ["server.key", "new"].map(|name| (name.to_owned(), b"x".to_vec())).to_vec();
         let pg_bin = Some(programs.path().to_owned());
-        // it may start or not
+        // It doesn't matter whether the server starts.
         drop(Server::start(Options {
             pg_bin,
             password: Some("secret".to_owned()),
@@ -119,7 +120,7 @@ fn a_server_started_by_root_writes_through_no_link_that_its_user_made() {
 }
 
 #[test]
-fn a_copy_of_a_cluster_that_is_a_link_leads_root_nowhere() {
+fn root_refuses_to_copy_a_cluster_that_is_a_symlink() {
     if !is_root() {
         return;
     }
@@ -134,15 +135,15 @@ fn a_copy_of_a_cluster_that_is_a_link_leads_root_nowhere() {
     treasure.assert_untouched();
 }
 
-/// Root makes the folder and what's in it, then gives it to the server's user. Who gets it too early can put a link in the
-/// place of a folder that root still changes.
+/// Root creates the folder and its contents, then hands it to the server's user. If that user got it too early, they
+/// could replace a subfolder with a symlink while root is still changing it.
 #[test]
 fn a_server_started_by_root_wins_every_race_against_its_user() {
     if !is_root() {
         return;
     }
     let treasure = Treasure::new();
-    // a temporary folder of its own: the servers of other tests are left alone
+    // Use a separate temporary folder, so that the race doesn't hit the servers of other tests.
     let temp = open_folder(0o1777);
     let helper = |name: &str| {
         let mut command = Command::new(std::env::current_exe().unwrap());
@@ -199,7 +200,7 @@ fn links_are_made_until_the_end() {
 }
 
 #[test]
-fn what_the_program_writes_down_is_for_its_owner_only_whatever_the_umask() {
+fn written_files_are_private_whatever_the_umask() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("pgwake/pgwake.log");
     let picture = home.path().join("new.svg");
@@ -220,7 +221,7 @@ fn what_the_program_writes_down_is_for_its_owner_only_whatever_the_umask() {
     let write = || write_audit(&audit, "s", "l", "one", "job 1", "released").unwrap();
     write();
     assert_eq!(mode(&audit), 0o600);
-    // files of an older version are narrowed, and kept
+    // Files that an older version created get stricter permissions and keep their content.
     for path in [&audit, &log] {
         set_mode(path, 0o644);
     }
@@ -271,7 +272,7 @@ fn root_writes_no_file_through_a_link_of_another_user() {
         assert!(ran.code == 1 && ran.err.contains("belongs to another user"), "{ran:?}");
     }
     treasure.assert_untouched();
-    // a file of root's own is replaced
+    // Root may replace its own file.
     for _ in 0..2 {
         let own = path("own.svg");
         let ran = run(&["screenshot", recording, "--output", own.to_str().unwrap()], &[], "");
@@ -279,7 +280,7 @@ fn root_writes_no_file_through_a_link_of_another_user() {
     }
 }
 
-/// What `pgwake config` says to this file.
+/// Runs `pgwake config` on this file, and returns the error line if it refuses the file.
 fn said(path: &Path) -> Result<(), String> {
     let ran = run(&["config", "--config", path.to_str().unwrap()], &[], "");
     if ran.code == 0 {
@@ -290,7 +291,7 @@ fn said(path: &Path) -> Result<(), String> {
 }
 
 #[test]
-fn a_file_that_others_may_change_chooses_no_command() {
+fn a_file_that_others_can_change_may_not_set_a_command_or_target() {
     let folder = open_folder(0o755);
     let path = folder.path().join("config.toml");
     fs::write(&path, COMMAND).unwrap();
@@ -301,7 +302,7 @@ fn a_file_that_others_may_change_chooses_no_command() {
         (0o666, 0o755, false),
         (0o644, 0o777, false),
         (0o644, 0o757, false),
-        // only the owner of a file can replace it there
+        // In a sticky folder, only a file's owner can replace it.
         (0o644, 0o1777, true),
         (0o646, 0o1777, false),
     ] {
@@ -314,20 +315,20 @@ fn a_file_that_others_may_change_chooses_no_command() {
             assert!(line.contains("worker.command") && line.contains(open.to_str().unwrap()), "{line}");
         }
     }
-    // others could send our password to their server, or trust themselves
+    // With a target, others could send our password to their server, or add themselves to `trust`.
     for target in ["conninfo = \"host=db-1\"", "trust = [\"mallory\"]"] {
         fs::write(&path, format!("[targets.shop]\n{target}\n")).unwrap();
         set_mode(&path, 0o666);
         assert!(said(&path).unwrap_err().contains("a target decides"));
     }
-    // without either anybody may have written it
+    // A file with no command and no target may be writable by anyone.
     fs::write(&path, "ascii = true\n").unwrap();
     set_mode(folder.path(), 0o777);
     said(&path).unwrap();
 }
 
 #[test]
-fn neither_does_one_that_is_reached_through_a_link_or_a_folder_of_others() {
+fn a_command_is_refused_if_others_can_redirect_the_path_to_its_file() {
     let (closed, open) = (open_folder(0o755), open_folder(0o777));
     let real = closed.path().join("real/config.toml");
     fs::create_dir(closed.path().join("real")).unwrap();
@@ -353,7 +354,7 @@ fn neither_does_one_that_is_reached_through_a_link_or_a_folder_of_others() {
 }
 
 #[test]
-fn a_command_comes_from_oneself_or_from_root() {
+fn a_file_with_a_command_must_belong_to_the_user_or_to_root() {
     if !is_root() {
         return;
     }
@@ -377,7 +378,7 @@ fn a_command_comes_from_oneself_or_from_root() {
 }
 
 #[test]
-fn nor_does_the_sql_of_a_profile_come_from_others() {
+fn a_profile_that_others_can_change_is_refused() {
     let folder = open_folder(0o755);
     let profile = folder.path().join("mine.toml");
     let text = run(&["profile", "show", "jobs"], &[], "").out.replace("\"jobs\"", "\"mine\"");

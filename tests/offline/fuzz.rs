@@ -1,5 +1,5 @@
-//! Whatever is read from outside: any text, and any small damage to a good one. Nothing panics, what is refused is
-//! refused in one line that is safe to show, what can be written comes back, and all of it in bounded time.
+//! Fuzzes the parsers of outside input with arbitrary text and with slightly damaged valid text. Nothing may panic or
+//! take long, each error must be one line that is safe to show, and written values must read back unchanged.
 
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
@@ -15,8 +15,8 @@ use pgwake::tui::Themes;
 use proptest::prelude::*;
 use unicode_segmentation::UnicodeSegmentation;
 
-/// Longest that one reading may take, in a debug build on a busy machine; an endless loop or a quadratic one over
-/// these sizes takes longer.
+/// Time limit for parsing one input, in a debug build on a busy machine. A quadratic loop over these inputs takes
+/// longer.
 const SOON: Duration = Duration::from_secs(5);
 
 fn soon<T>(run: impl FnOnce() -> T) -> T {
@@ -26,13 +26,14 @@ fn soon<T>(run: impl FnOnce() -> T) -> T {
     done
 }
 
-/// By the Unicode character database: General_Category Cc, Bidi_Control, and line separators.
+/// Whether a terminal acts on `c` instead of showing it. In Unicode's terms: General_Category Cc, Bidi_Control, and the
+/// line and paragraph separators.
 fn is_obeyed(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// One line, safe on a terminal, not endless, and not empty.
+/// Checks that `text` is one non-empty line of limited length that is safe to show on a terminal.
 fn is_a_line(text: &str) -> Result<(), TestCaseError> {
     prop_assert!(!text.trim().is_empty());
     prop_assert!(!text.chars().any(is_obeyed), "{:?}", text);
@@ -53,7 +54,7 @@ fn pieces() -> impl Strategy<Value = String> {
     ]
 }
 
-/// A good text with a few pieces of it cut, doubled, swapped or replaced.
+/// A valid text with a few pieces removed, doubled, reversed or replaced.
 fn damaged(good: &'static str) -> impl Strategy<Value = String> {
     let edits = prop::collection::vec((any::<prop::sample::Index>(), 0_usize..40, pieces(), 0_u8..4), 1..4);
     edits.prop_map(move |edits| {
@@ -73,7 +74,7 @@ fn damaged(good: &'static str) -> impl Strategy<Value = String> {
     })
 }
 
-/// A good TOML text with a key, a value or a table that is well written and means nothing.
+/// A valid TOML text with one line replaced by a well-formed but meaningless key, value or table.
 fn unknown_words(good: &'static str) -> impl Strategy<Value = String> {
     (pieces(), any::<prop::sample::Index>(), 0_u8..3).prop_map(move |(word, at, how)| {
         let quoted = toml::Value::String(word).to_string();
@@ -92,7 +93,7 @@ fn unknown_words(good: &'static str) -> impl Strategy<Value = String> {
     })
 }
 
-/// Tokens of SQL with a secret (§) in every form that can hold one, each with how it is shown.
+/// SQL tokens, each paired with how it is shown. `§` stands for a secret, in every kind of token that can hold one.
 const TOKENS: &[(&str, &str)] = &[
     ("'§'", "'…'"),
     ("'it''s §'", "'…'"),
@@ -137,14 +138,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_damaged_connection_string_is_taken_or_refused_in_a_line_without_its_password(
+    fn a_damaged_connection_string_gives_a_safe_line_without_the_password(
         text in prop_oneof![damaged(URI), damaged(PAIRS), pieces()],
     ) {
         match resolve(&text, &[]) {
             Err(line) => is_a_line(&line)?,
             Ok(c) => is_a_line(&c.address())?,
         }
-        // whatever is wrong elsewhere, a password that is well written is not told
+        // A well-formed password is never shown, whatever else is wrong with the string.
         let shown = match resolve(&format!("password=hunter2 {text}"), &[]) {
             Err(line) => line,
             Ok(c) => format!("{} {:?} {c:?}", c.address(), c.settings()),
@@ -153,7 +154,7 @@ proptest! {
     }
 
     #[test]
-    fn every_field_of_a_connection_string_comes_back_as_it_was_written(
+    fn quoted_connection_string_fields_survive_a_round_trip(
         user in "[^\u{0}:@]{1,12}", dbname in "[^\u{0}@]{1,12}", password in "[^\u{0}]{1,12}", name in "[^\u{0}@]{1,12}",
     ) {
         let all = format!(
@@ -167,7 +168,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_profile_is_taken_or_refused_in_a_line_that_names_it(
+    fn a_damaged_profile_is_accepted_or_refused_in_one_line(
         text in prop_oneof![damaged(BUILTIN[0].1), damaged(BUILTIN[1].1), unknown_words(BUILTIN[1].1), pieces()], origin in pieces(),
     ) {
         match soon(|| Profile::parse(&text, &origin)) {
@@ -182,7 +183,7 @@ proptest! {
     }
 
     #[test]
-    fn a_profile_comes_back_with_the_names_it_was_written_with(
+    fn names_in_a_profile_survive_a_round_trip(
         schema in "[^\u{0}]{1,20}", table in "[^\u{0}]{1,20}", id in "[^\u{0}]{1,20}", ready in "[^\u{0}]{0,20}",
     ) {
         let mut all: toml::Table = BUILTIN[0].1.parse().unwrap();
@@ -195,7 +196,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_theme_is_taken_or_refused_in_a_line_and_the_others_stay(text in prop_oneof![damaged(THEME), unknown_words(THEME), pieces()]) {
+    fn a_damaged_theme_is_accepted_or_refused_without_harming_the_others(text in prop_oneof![damaged(THEME), unknown_words(THEME), pieces()]) {
         let mut themes = Themes::built_in();
         let before: Vec<String> = themes.names().map(str::to_owned).collect();
         match soon(|| themes.add(&text)) {
@@ -211,7 +212,7 @@ proptest! {
     }
 
     #[test]
-    fn cleaned_text_holds_nothing_that_is_obeyed_and_is_bounded_and_cleaning_it_again_changes_nothing(text in pieces()) {
+    fn cleaned_text_is_safe_bounded_and_unchanged_by_cleaning_again(text in pieces()) {
         let line = soon(|| clean(&text));
         prop_assert!(!line.chars().any(is_obeyed) && !line.contains("  "), "{:?}", line);
         prop_assert!(line.chars().count() <= 513 * 9, "a mark is at most <U+10FFFF>");
@@ -222,7 +223,8 @@ proptest! {
         for cells in [0, 1, 7, 80] {
             prop_assert!(width(&fit(&line, cells)) <= cells.max(1));
             prop_assert!(width(&fit_middle(&line, cells)) <= cells.max(1));
-            // a base with marks that take cells of their own may be wider than a narrow line, and stands alone then
+            // A single grapheme whose marks take up extra cells can be wider than a narrow line. It then gets a line to
+            // itself.
             let alone = |l: &str| l.trim_start().graphemes(true).count() == 1;
             prop_assert!(wrap(&block, cells.max(2)).iter().all(|l| width(l) <= cells.max(2) || alone(l)));
         }
@@ -242,7 +244,7 @@ proptest! {
     }
 
     #[test]
-    fn a_literal_is_hidden_whatever_stands_after_it(secret in "[^\u{0}§']{0,20}", after in pieces()) {
+    fn a_literal_is_hidden_whatever_follows_it(secret in "[^\u{0}§']{0,20}", after in pieces()) {
         let sql = format!("select {} {after}", quote_literal(&format!("§{secret}§")));
         let shown = soon(|| without_literals(&sql));
         prop_assert!(!shown.contains(&format!("§{secret}§")), "{}", shown);
@@ -254,7 +256,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 500, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_damaged_password_file_gives_a_password_or_none(
+    fn a_damaged_password_file_is_not_an_error(
         text in prop_oneof![damaged(PASSFILE), pieces()], tail in prop::collection::vec(any::<u8>(), 0..20),
     ) {
         let file = file(&[text.as_bytes(), &tail].concat());
@@ -265,7 +267,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_service_file_is_taken_or_refused_in_a_line_without_its_password(
+    fn a_damaged_service_file_gives_a_safe_error_and_hides_the_password(
         text in prop_oneof![damaged(SERVICES), pieces()], service in prop_oneof![Just("b".to_owned()), pieces()],
     ) {
         let file = file(text.as_bytes());
@@ -277,7 +279,7 @@ proptest! {
             }
             Ok(c) => format!("{} {:?}", c.address(), c),
         };
-        // where it is still a password, and nothing else
+        // Check only if the damage left the password line intact and didn't copy the password elsewhere.
         if text.contains("\npassword=hunter2\n") && text.matches("hunter2").count() == 1 {
             prop_assert!(!shown.contains("hunter2"), "{}", shown);
         }
@@ -298,7 +300,7 @@ fn damaged_recording() -> impl Strategy<Value = Vec<u8>> {
                 0 => bytes.truncate(at),
                 1 => drop(bytes.splice(at..end, new)),
                 2 => drop(bytes.splice(at..end, [])),
-                // digits make lengths and times large
+                // Extra digits make lengths and times huge.
                 3 => drop(bytes.splice(at..at, [b'9'; 25])),
                 _ => {
                     let again = bytes[at..end].to_vec();
@@ -324,7 +326,7 @@ proptest! {
                     is_a_line(why)?;
                     prop_assert!(why.starts_with("line "), "{}", why);
                 }
-                // what was read can be written, and reads the same
+                // The events that were read can be written and read again.
                 let mut again = Vec::new();
                 let mut writer = recording::Writer::new(&mut again, &read.about).unwrap();
                 for event in &read.events {
@@ -338,7 +340,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_no_recording_or_a_broken_one(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+    fn random_bytes_are_refused_or_read_as_a_broken_recording(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
         let read = recording::read(bytes.as_slice());
         prop_assert!(read.is_err(), "{:?}", read);
         let behind = [b"{\"pgwake_recording\":1}\n", bytes.as_slice()].concat();
@@ -348,7 +350,7 @@ proptest! {
     }
 }
 
-/// An input without end and without a line.
+/// An endless input without a newline.
 struct Endless {
     given: u64,
 }

@@ -1,4 +1,4 @@
-//! The room that answers over HTTP, with limits short enough to see each of them.
+//! The HTTP server, with limits small enough for a test to reach each of them.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -11,9 +11,9 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// Long enough for two busy cores; a test that passes never waits for it.
+/// Long enough for a busy machine with two cores. A passing test never waits this long.
 const DEADLINE: Duration = Duration::from_secs(20);
-/// More than all the buffers between two sockets hold.
+/// More bytes than the buffers between two sockets can hold.
 const LARGE: usize = 64 << 20;
 const GET: &[u8] = b"GET /small HTTP/1.1\r\nHost: x\r\n\r\n";
 
@@ -41,16 +41,16 @@ impl Served {
         TcpStream::connect(self.at).await.unwrap()
     }
 
-    /// What comes back to `request` until the other side closes.
+    /// Sends `request` on a new connection and returns everything the server sends before it closes.
     async fn ask(&self, request: &[u8]) -> String {
         let mut stream = self.connect().await;
-        // one that is refused may not take all of it
+        // The server may close the connection before it has read all of a request that it refuses.
         let _ = stream.write_all(request).await;
         rest(&mut stream).await
     }
 }
 
-/// What still comes, until the other side closes or resets.
+/// Reads until the server closes or resets the connection.
 async fn rest(stream: &mut TcpStream) -> String {
     let mut all = Vec::new();
     let _ = timeout(DEADLINE, stream.read_to_end(&mut all)).await.expect("it is closed");
@@ -58,20 +58,20 @@ async fn rest(stream: &mut TcpStream) -> String {
 }
 
 #[tokio::test]
-async fn one_connection_is_one_answer_and_head_is_the_same_without_its_body() {
+async fn a_connection_gets_one_response_and_head_gets_no_body() {
     let served = served(Limits::default()).await;
     let twice = served.ask(&[GET, GET].concat()).await;
     assert_eq!(twice.matches("HTTP/1.1 200 OK").count(), 1, "{twice}");
     assert!(twice.ends_with("\r\n\r\nsmall"), "{twice}");
     let head = served.ask(b"HEAD /small HTTP/1.1\r\nHost: x\r\n\r\n").await;
     assert!(head.contains("content-length: 5\r\n") && head.ends_with("\r\n\r\n"), "{head}");
-    // an old client, and one whose path has a question
+    // An HTTP/1.0 client, and a path with a query string.
     assert!(served.ask(b"GET /small HTTP/1.0\r\n\r\n").await.ends_with("small"));
     assert!(served.ask(b"GET /small?a=b HTTP/1.1\r\nHost: x\r\n\r\n").await.ends_with("small"));
 }
 
 #[tokio::test]
-async fn what_is_not_get_or_head_is_405_and_what_is_not_there_404() {
+async fn other_methods_get_405_and_unknown_paths_get_404() {
     let served = served(Limits::default()).await;
     for method in ["POST", "PUT", "DELETE", "OPTIONS", "TRACE", "BREW"] {
         let request = format!("{method} /small HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n");
@@ -82,16 +82,16 @@ async fn what_is_not_get_or_head_is_405_and_what_is_not_there_404() {
         let answer = served.ask(format!("GET {path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes()).await;
         assert!(answer.starts_with("HTTP/1.1 404 "), "{path}: {answer}");
     }
-    // a body that is announced and never sent is not waited for
+    // The server doesn't wait for a body that is announced but never sent.
     let answer = served.ask(b"POST /small HTTP/1.1\r\nHost: x\r\nContent-Length: 999999999\r\n\r\n").await;
     assert!(answer.starts_with("HTTP/1.1 405 "), "{answer}");
 }
 
 #[tokio::test]
-async fn a_head_that_is_too_large_is_431_and_one_that_is_no_http_is_no_page() {
+async fn oversized_headers_get_431_and_garbage_gets_no_page() {
     let limits = Limits { head: 8192, headers: 10, ..Limits::default() };
     let served = served(limits).await;
-    // just beyond the limit, so that nothing unread is left that would reset the answer away
+    // Send only enough to hit the limit. Unread bytes would reset the connection, and the response would be lost.
     let long = format!("GET /small HTTP/1.1\r\nHost: x\r\nX: {}", "x".repeat(limits.head));
     let answer = served.ask(&long.as_bytes()[..limits.head]).await;
     assert!(answer.starts_with("HTTP/1.1 431 "), "{answer}");
@@ -106,7 +106,7 @@ async fn a_head_that_is_too_large_is_431_and_one_that_is_no_http_is_no_page() {
 }
 
 #[tokio::test]
-async fn a_head_that_does_not_end_is_cut_off_even_if_it_trickles() {
+async fn unfinished_headers_time_out_even_if_bytes_keep_trickling() {
     let within = Duration::from_millis(400);
     let served = served(Limits { head_timeout: within, ..Limits::default() }).await;
     let began = Instant::now();
@@ -121,13 +121,13 @@ async fn a_head_that_does_not_end_is_cut_off_even_if_it_trickles() {
     };
     let (said, ()) = tokio::join!(rest(&mut silent), trickle);
     assert!(!said.contains("200 OK"), "{said}");
-    // the connection as a whole may last longer than this
+    // The head timeout closed both connections, not the longer connection timeout.
     assert!(began.elapsed() < Limits::default().connection_timeout, "{:?}", began.elapsed());
     assert!(began.elapsed() >= within);
 }
 
 #[tokio::test]
-async fn who_does_not_read_its_answer_keeps_nobody_waiting_and_is_cut_off() {
+async fn a_client_that_stops_reading_blocks_nobody_and_is_disconnected() {
     let lasts = Duration::from_millis(600);
     let served = served(Limits { connection_timeout: lasts, ..Limits::default() }).await;
     let mut deaf = served.connect().await;
@@ -138,17 +138,17 @@ async fn who_does_not_read_its_answer_keeps_nobody_waiting_and_is_cut_off() {
     let began = Instant::now();
     assert!(served.ask(GET).await.ends_with("small"));
     assert!(began.elapsed() < lasts, "{:?}", began.elapsed());
-    // read on only after its time: what is left is what lay in the buffers
+    // Resume reading only after the timeout. All that is left then is what was already buffered.
     tokio::time::sleep(lasts * 2).await;
     let left = rest(&mut deaf).await.len();
     assert!(left < LARGE, "{left} bytes of {LARGE} came");
-    // and whoever does read gets all of it
+    // A client that does read gets the whole response.
     let served = self::served(Limits::default()).await;
     assert!(served.ask(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.len() > LARGE);
 }
 
 #[tokio::test]
-async fn of_too_many_connections_the_oldest_goes_and_the_newest_is_answered() {
+async fn at_the_connection_limit_the_oldest_is_closed_for_the_newest() {
     let served = served(Limits { connections: 4, ..Limits::default() }).await;
     let mut idle = Vec::new();
     for _ in 0..4 {
@@ -162,13 +162,13 @@ async fn of_too_many_connections_the_oldest_goes_and_the_newest_is_answered() {
         "{:?}: its time was not yet over",
         began.elapsed()
     );
-    // the others are still there
+    // The newer connections are still open.
     idle[3].write_all(GET).await.unwrap();
     assert!(rest(&mut idle[3]).await.ends_with("small"));
 }
 
 #[tokio::test]
-async fn once_told_to_stop_it_ends_and_closes_what_is_open() {
+async fn stopping_the_server_closes_its_open_connections() {
     let served = served(Limits::default()).await;
     let mut idle = served.connect().await;
     assert!(served.ask(GET).await.ends_with("small"));

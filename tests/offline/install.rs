@@ -1,5 +1,4 @@
-//! What an installed program brings along: completions for shells, manual pages, its version with the commit; and
-//! what is in the package.
+//! Installation: shell completions, manual pages, and the contents of the package.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,12 +7,12 @@ use crate::program::run;
 use clap::CommandFactory;
 use pgwake::cli::Cli;
 
-/// A folder that goes when the test ends.
+/// A folder that is removed when the test ends.
 fn folder() -> tempfile::TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
 }
 
-/// Every command with all its options, those of all commands included.
+/// Every visible command and subcommand, each with its own and the global options.
 fn commands() -> Vec<clap::Command> {
     let mut program = Cli::command();
     program.build();
@@ -25,7 +24,7 @@ fn with_commands(command: &clap::Command) -> Vec<clap::Command> {
     std::iter::once(command.clone()).chain(below).collect()
 }
 
-/// As it's typed: `pgwake job retry`.
+/// The words that a user types to run `command`, such as `pgwake job retry`.
 fn typed(command: &clap::Command) -> Vec<String> {
     command.get_bin_name().unwrap_or("pgwake").split(' ').map(str::to_owned).collect()
 }
@@ -48,7 +47,7 @@ fn completions(shell: &str) -> String {
     ran.out
 }
 
-/// What bash offers for the last of these words.
+/// The completions that bash offers for the last of `words`.
 fn bash(script: &Path, words: &[&str]) -> Vec<String> {
     const ASK: &str = r#"source "$1"; shift; complete -p pgwake >/dev/null || exit 3
         compopt() { :; }
@@ -68,7 +67,7 @@ fn bash(script: &Path, words: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn bash_is_offered_every_command_and_every_option_of_each() {
+fn bash_completes_every_command_and_option() {
     let folder = folder();
     let script = folder.path().join("pgwake");
     std::fs::write(&script, completions("bash")).unwrap();
@@ -87,7 +86,7 @@ fn bash_is_offered_every_command_and_every_option_of_each() {
 }
 
 #[test]
-fn bash_is_offered_the_words_that_an_argument_takes_and_files_elsewhere() {
+fn bash_completes_argument_values_and_file_names() {
     let folder = folder();
     let script = folder.path().join("pgwake");
     std::fs::write(&script, completions("bash")).unwrap();
@@ -112,21 +111,21 @@ fn the_scripts_for_other_shells_have_every_command_and_every_option() {
             }
         }
     }
-    // a pattern to fish, outside of quotes: it does not read the whole line then
+    // fish treats an unquoted `?` as a wildcard and then skips the whole line.
     assert!(!completions("fish").contains('?'));
-    // with a value before it, zsh takes the command for that value
+    // If a positional argument came first, zsh would mistake the subcommand for its value.
     assert!(!completions("zsh").contains("CONNINFO|@NAME"));
 }
 
 #[test]
-fn a_shell_that_is_not_known_is_refused_in_one_line_that_names_those_there_are() {
+fn an_unknown_shell_is_refused_with_the_list_of_shells() {
     let ran = run(&["completions", "ksh"], &[], "");
     assert_eq!((ran.code, ran.err.lines().count(), ran.out.as_str()), (2, 1, ""), "{ran:?}");
     assert!(ran.err.contains("bash, elvish, fish, powershell, zsh"), "{ran:?}");
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_error() {
+fn a_closed_output_pipe_is_not_an_error() {
     for args in [&["completions", "bash"][..], &["man"]] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
@@ -136,7 +135,7 @@ fn a_reader_that_goes_away_is_no_error() {
     }
 }
 
-/// A page, its letters as they are shown: roff writes hyphens as `\-`, and changes of the font in between.
+/// A manual page without roff's font changes and escaped hyphens (`\-`).
 fn shown(page: &str) -> String {
     let mut text = page.replace("\\-", "-");
     for font in ["\\fB", "\\fI", "\\fR"] {
@@ -206,7 +205,7 @@ fn the_pages_name_every_variable_that_the_program_reads_or_sets() {
 }
 
 #[test]
-fn one_page_is_printed_for_a_pipe() {
+fn man_prints_a_single_page_to_standard_output() {
     let whole = run(&["man"], &[], "");
     assert!(whole.code == 0 && whole.out.contains(".TH pgwake 1"), "{whole:?}");
     let one = run(&["man", "job-give-up"], &[], "");
@@ -217,7 +216,7 @@ fn one_page_is_printed_for_a_pipe() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_is_told_in_one_line() {
+fn an_unwritable_folder_is_reported_in_one_line() {
     let folder = folder();
     let file = folder.path().join("file");
     std::fs::write(&file, "").unwrap();
@@ -227,7 +226,7 @@ fn a_folder_that_cannot_be_written_is_told_in_one_line() {
 }
 
 #[test]
-fn the_package_holds_what_the_program_is_built_from_and_no_more() {
+fn the_package_contains_the_sources_but_no_tests_or_screenshots() {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let out = Command::new(cargo)
         .args(["package", "--list", "--allow-dirty", "--offline", "--locked", "--quiet"])

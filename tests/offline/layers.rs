@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-/// From the lowest to the highest. Modules of one layer don't know each other.
+/// From the lowest layer to the highest. Modules in the same layer don't import each other.
 const LAYERS: &[&[&str]] = &[
     &["model", "text"],
     &["config", "recording", "postgres"],
@@ -24,7 +24,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("export", &["tokio_postgres"]),
 ];
 
-/// The source of each module by its path, as `tui::state::dialog`; without comments, texts and tests.
+/// The source of each module by its path, such as `tui::state::dialog`, without comments, strings and tests.
 type Sources = BTreeMap<String, String>;
 
 fn read(folder: &Path, path: &str, all: &mut Sources) {
@@ -44,11 +44,11 @@ fn read(folder: &Path, path: &str, all: &mut Sources) {
 fn code(source: &str) -> String {
     let source = source.split("#[cfg(test)]\nmod tests").next().unwrap();
     let lines = source.lines().map(|line| line.split("//").next().unwrap());
-    // every second piece between quotes is a text
+    // After splitting at quotes, every second piece is a string literal.
     lines.collect::<Vec<_>>().join("\n").split('"').step_by(2).collect::<Vec<_>>().join("\"\"")
 }
 
-/// Paths that begin with `crate`, `super` or `self`, a group of imports as one path each.
+/// All paths that begin with `crate`, `super` or `self`. Grouped imports are expanded to one path each.
 fn paths(code: &str) -> Vec<String> {
     let mut found = Vec::new();
     for root in ["crate::", "super::", "self::"] {
@@ -62,7 +62,7 @@ fn paths(code: &str) -> Vec<String> {
     found
 }
 
-/// Reads one path of a `use` tree, and gives what follows it.
+/// Adds the paths of one `use` tree to `found`, and returns the text that follows the tree.
 fn expand<'a>(prefix: &str, text: &'a str, found: &mut Vec<String>) -> &'a str {
     let end = text.find(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | ':')).unwrap_or(text.len());
     let path = format!("{prefix}{}", &text[..end]);
@@ -77,7 +77,7 @@ fn expand<'a>(prefix: &str, text: &'a str, found: &mut Vec<String>) -> &'a str {
     rest.trim_start().strip_prefix('}').unwrap_or_default()
 }
 
-/// The module that a path leads to from `from`.
+/// The module that `path` refers to when it appears in module `from`.
 fn target(from: &str, path: &str, all: &Sources) -> Option<String> {
     let mut at: Vec<&str> = from.split("::").collect();
     let mut parts = path.split("::").peekable();
@@ -129,7 +129,7 @@ fn upward(imports: &BTreeMap<&str, BTreeSet<String>>) -> Vec<String> {
         .collect()
 }
 
-/// A file and its own `mod.rs` may use each other; others may not, through however many files.
+/// Modules that are part of an import cycle of any length. Imports between a module and its ancestors don't count.
 fn circles(imports: &BTreeMap<&str, BTreeSet<String>>) -> Vec<String> {
     let is_parent = |a: &str, b: &str| b.strip_prefix(a).is_some_and(|rest| rest.starts_with("::"));
     let next = |from: &str| -> Vec<String> {

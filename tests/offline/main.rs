@@ -1,4 +1,4 @@
-//! What needs no database: settings, documents, pictures, recordings, the layers of the source, installing.
+//! Tests that need no database: settings, documents, pictures, recordings, module layers and installation.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 

@@ -1,14 +1,14 @@
-//! Makes the recordings of `tests/recordings/` anew, from real servers and real workers:
+//! Regenerates the recordings in `tests/recordings/` from real servers and real workers:
 //!
 //! ```text
-//! cargo test --test offline -- --ignored stage      # six minutes; raw recordings into target/stories
-//! cargo test --test offline -- --ignored compose    # cuts them down, into tests/recordings
-//! PGWAKE_WRITE_DOCS=1 cargo test --test offline    # and the pictures from those
+//! cargo test --test offline -- --ignored stage      # takes six minutes, writes raw recordings to target/stories
+//! cargo test --test offline -- --ignored compose    # trims them and writes them to tests/recordings
+//! PGWAKE_WRITE_DOCS=1 cargo test --test offline     # redraws the pictures from them
 //! ```
 //!
-//! A full notification queue takes gigabytes to stage, so `compose` makes that story out of the calm one
-//! by raising its figure. Everything else is as it was seen, except for the names: the address and the host
-//! of the workers are neutral, and the queue that nothing happens on is left out.
+//! Filling the notification queue would take gigabytes, so `compose` derives that recording from the calm one
+//! by raising the queue usage. Everything else is real, except that the server's address and the workers' host
+//! get neutral names, and the unused queue is left out.
 
 use std::fs::{self, File};
 use std::io::{BufReader, BufWriter, Read};
@@ -23,20 +23,20 @@ use pgwake::recording;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use tokio_postgres::{Client, NoTls};
 
-/// How long a story is watched, seconds; the chart of the overview shows five minutes.
+/// How long a scenario is recorded, in seconds. The overview's chart shows five minutes.
 const LENGTH: u64 = 320;
-/// The same for the moving picture.
+/// How long the incident for the animated picture is recorded, in seconds.
 const INCIDENT: u64 = 66;
-/// What is kept of it, seconds.
+/// How many seconds are kept from the end of a raw recording.
 const KEPT: u64 = 305;
 
-/// How much is used of the calm story, seconds.
+/// How many seconds are used from the start of the calm recording.
 const CALM: u64 = 289;
 
-/// For how long the single leases are kept, seconds: they are most of a recording.
+/// Individual leases are kept only for this many final seconds, because they make up most of a recording.
 const LEASES: u64 = 9;
 
-/// For how long the steps of workers are kept, seconds. The lanes on the wake-ups screen are that long.
+/// Workers' steps are kept for this many final seconds. The timelines on the wake-ups screen are that long.
 const STEPS: u64 = 10;
 
 fn raw() -> PathBuf {
@@ -63,7 +63,7 @@ impl Stage {
         let made = pgwake().args(["migrate", "--scratch", &conninfo]).status().unwrap();
         assert!(made.success());
         let client = connect(&conninfo).await;
-        // some jobs have failed before the story begins
+        // Start with some jobs that have already failed.
         let failed = "insert into pgwake.jobs (job_type, status, attempts, created_at, finished_at, last_error)
                       select job_type, 'failed', 5, now() - ago * 2, now() - ago * (1 + 0.1 * i), error
                       from (values ('mail.send', 12, '3 min'::interval, 'SMTP 421: try again later'),
@@ -85,7 +85,7 @@ impl Stage {
         self.workers.push(child);
     }
 
-    /// SIGSTOP: it holds what it holds and says nothing more.
+    /// Freezes worker `n` with SIGSTOP. It keeps its leases and stops reporting.
     fn stop_worker(&self, n: usize) {
         let pid = self.workers[n].id().to_string();
         assert!(Command::new("kill").args(["-STOP", &pid]).status().unwrap().success());
@@ -98,7 +98,7 @@ impl Stage {
         self.client.query(sql, &[]).await.unwrap();
     }
 
-    /// A second of work: some at once, some later, some that fails; each takes about `ms`.
+    /// Enqueues one second's worth of jobs that take about `ms` each. Most are due now, some later, and a few fail.
     async fn enqueue(&self, second: u64, ms: f64) {
         let wave = 22.0 + 14.0 * (second as f64 / 31.0).sin() + 5.0 * (second as f64 / 4.0).sin();
         let sql = "select count(pgwake.enqueue(
@@ -129,7 +129,7 @@ async fn connect(conninfo: &str) -> Client {
     client
 }
 
-/// Watches a story with the dashboard. `happens` is called every second.
+/// Records a scenario with the dashboard for `length` seconds. `happens` is called every second.
 async fn watch(name: &str, mut stage: Stage, length: u64, mut happens: impl AsyncFnMut(&mut Stage, u64)) {
     let out = raw().join(name).with_extension("jsonl");
     let _ = fs::remove_file(&out);
@@ -174,7 +174,7 @@ fn stage() {
     println!("staged in {:?}", begun.elapsed());
 }
 
-/// Nothing is wrong; a reconnect in the middle is survived.
+/// Nothing is wrong. Partway through, the LISTEN sessions are ended and reconnect.
 async fn calm() {
     let mut stage = Stage::build().await;
     for name in ["mail-worker-3", "mail-worker-4", "mail-worker-7"] {
@@ -211,7 +211,7 @@ async fn stuck() {
     .await;
 }
 
-/// Every listen session is lost and no new one is let in, while the others go on.
+/// Every LISTEN session is lost and can't reconnect, while the other sessions keep working.
 async fn deaf() {
     let mut stage = Stage::build().await;
     for name in ["mail-worker-3", "mail-worker-4"] {
@@ -229,7 +229,7 @@ async fn deaf() {
     .await;
 }
 
-/// Somebody's report locks jobs and is forgotten. An operator ends its session.
+/// A forgotten report keeps jobs locked until an operator ends its session.
 async fn incident() {
     let mut stage = Stage::build().await;
     for name in ["mail-worker-3", "mail-worker-4"] {
@@ -280,7 +280,7 @@ fn read(name: &str) -> Vec<Stamped> {
     assert_eq!(recording.broken, None);
     let mut events = recording.events;
     if name == "calm" {
-        // its last half minute is the quietest: nothing would be held
+        // Drop the last half minute. It's the quietest part, so the recording would end with no leases.
         let end = events[0].mono_ms + CALM * 1000;
         events.retain(|e| e.mono_ms <= end);
     }
@@ -304,7 +304,8 @@ fn write(name: &str, events: &[Stamped]) {
     );
 }
 
-/// The last five minutes, every second or fourth sample, wake-ups folded, leases only in the last seconds, and nothing that names this machine.
+/// Trims a raw recording to its last five minutes and removes the names of the machine. Keeps every second or fourth
+/// sample, merges wake-ups, and keeps leases only for the last `leases` seconds.
 fn cut(events: Vec<Stamped>, leases: u64) -> Vec<Stamped> {
     let end = events.last().unwrap().mono_ms;
     let mut out: Vec<Stamped> = Vec::new();
@@ -322,7 +323,7 @@ fn cut(events: Vec<Stamped>, leases: u64) -> Vec<Stamped> {
                 channels.retain(|c| c == "pgwake_work");
                 true
             }
-            // where the session stood is always needed
+            // Changes of the connection's state are always needed.
             Event::Link(_) | Event::Listen(_) => true,
             Event::Sample(sample) if late && sample.queue == "jobs" => {
                 samples += 1;
@@ -373,7 +374,7 @@ fn neutral(sample: &mut Sample) {
     });
 }
 
-/// A listener that does not read keeps the queue from being emptied: it fills over the last minutes.
+/// Simulates a listener that doesn't read, so that the notification queue fills up over the last minutes.
 fn fill_queue(events: &mut [Stamped]) {
     let end = events.last().unwrap().mono_ms;
     for event in events {

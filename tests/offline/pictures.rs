@@ -1,4 +1,4 @@
-//! The project's pictures show what the program shows today.
+//! Checks that the pictures in `screenshots/` match what the program draws.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use pgwake::text::parse_time;
 use pgwake::tui::Themes;
 use serde::Deserialize;
 
-/// What a recording in the repository may weigh.
+/// Maximum size of a recording in the repository, in bytes.
 const HEAVIEST: u64 = 200 * 1024;
 
 fn folder(name: &str) -> PathBuf {
@@ -36,12 +36,12 @@ struct Entry {
     size: Option<String>,
     theme: Option<String>,
     at: Option<String>,
-    /// Makes a moving picture.
+    /// If there are frames, the picture is animated.
     #[serde(default)]
     frames: Vec<Frame>,
 }
 
-/// One frame of a moving picture.
+/// One frame of an animated picture.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Frame {
@@ -86,7 +86,7 @@ fn draw_pictures() -> Vec<(String, String)> {
     out
 }
 
-/// Draws each frame and shows them one after the other, in circles. Who wants no motion sees the first one.
+/// Draws an SVG that shows the frames in a loop. Viewers who prefer reduced motion see only the first frame.
 fn moving(entry: &Entry, recording: &[u8]) -> String {
     let total: f64 = entry.frames.iter().map(|f| f.seconds).sum();
     let (mut style, mut body, mut from) = (String::new(), String::new(), 0.0);
@@ -147,7 +147,7 @@ fn the_pictures_are_up_to_date() {
 }
 
 #[test]
-fn the_recordings_are_small_whole_and_name_no_machine() {
+fn the_recordings_are_small_undamaged_and_name_no_machine() {
     let all = names(&folder("tests/recordings"), "jsonl");
     assert!(all.len() >= 4, "calm, a stuck holder, a dead listener, a full queue: {all:?}");
     for name in all {

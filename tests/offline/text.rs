@@ -1,4 +1,4 @@
-//! How text from a database is made safe, cut and wrapped, and how people read numbers, ages and readings.
+//! Escaping, truncating and wrapping of text from a database, and formatting of numbers, ages and readings.
 
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ fn wide_characters_are_never_split() {
 }
 
 #[test]
-fn names_that_differ_at_the_end_stay_apart() {
+fn shortened_names_keep_their_distinct_endings() {
     let a = fit_middle("mail-worker-eu-central-1-pod-aaaa", 16);
     let b = fit_middle("mail-worker-eu-central-1-pod-bbbb", 16);
     assert_ne!(a, b);
@@ -60,7 +60,7 @@ fn names_that_differ_at_the_end_stay_apart() {
 }
 
 #[test]
-fn text_wraps_at_spaces_and_breaks_only_what_is_too_long() {
+fn text_wraps_at_spaces_and_splits_only_overlong_words() {
     assert_eq!(wrap("one two three", 7), ["one two", "three"]);
     assert_eq!(wrap("abcdefgh ij", 4), ["abcd", "efgh", "ij"]);
     assert_eq!(wrap("担当者です", 4), ["担当", "者で", "す"]);
@@ -94,7 +94,7 @@ fn counts_have_thousands_separators() {
 }
 
 #[test]
-fn a_small_share_never_reads_as_nothing() {
+fn a_small_share_is_never_shown_as_zero() {
     assert_eq!(percent(0.0), "0%");
     assert_eq!(percent(0.0095), "0.95%");
     assert_eq!(percent(0.000012), "0.0012%");
@@ -115,7 +115,7 @@ fn at(second: i64) -> DateTime<Utc> {
 }
 
 #[test]
-fn a_failed_reading_keeps_the_last_value_with_its_own_time_and_the_new_reason() {
+fn a_failed_reading_keeps_the_last_value_and_its_time() {
     let last = Reading::at_least(7u64, at(1));
     let kept = Reading::unknown(Trouble::TimedOut).or_last(&last);
     assert_eq!(kept.value(), Some(&7));
@@ -158,7 +158,7 @@ fn times_need_a_sane_number_and_unit() {
 }
 
 #[test]
-fn a_time_is_written_as_it_is_read() {
+fn a_parsed_time_is_formatted_back_to_the_same_text() {
     for text in ["500ms", "1s", "90s", "2m", "60s", "1h", "36h", "24h", "7d"] {
         assert_eq!(time_text(parse_time(text).unwrap()), text);
     }

@@ -1,4 +1,4 @@
-//! The commit in the version: where it is found, and that a build follows it without building anew each time.
+//! The commit in the version string: how it's found, and that it stays current without a rebuild every time.
 
 #[allow(dead_code)]
 use crate::build;
@@ -9,7 +9,7 @@ use std::process::Command;
 use crate::build::{Sources, git_files, git_sources, packaged_sources, version_text};
 use crate::program::run;
 
-/// Half past eleven at night five hours west of Greenwich: the next day in UTC.
+/// 23:30 at UTC-5, which is already the next day in UTC.
 const WHEN: &str = "2026-03-01T23:30:00-0500";
 const DAY: &str = "2026-03-02";
 
@@ -27,7 +27,7 @@ fn git(folder: &Path, args: &[&str]) -> String {
     String::from_utf8(out.stdout).unwrap().trim_end().to_owned()
 }
 
-/// A checkout with one commit, outside of any other; gone with the first of the pair.
+/// A checkout with one commit, outside any other checkout. It's removed when the `TempDir` is dropped.
 fn checkout() -> (tempfile::TempDir, PathBuf) {
     let keep = tempfile::tempdir().unwrap();
     let root = keep.path().canonicalize().unwrap().join("checkout");
@@ -45,7 +45,7 @@ fn commit(root: &Path) {
     git(root, &["commit", "--quiet", "--allow-empty", "-m", "change"]);
 }
 
-/// The first nine digits of the commit.
+/// The first nine hex digits of `HEAD`.
 fn head(root: &Path) -> String {
     git(root, &["rev-parse", "HEAD"])[..9].to_owned()
 }
@@ -55,7 +55,7 @@ fn found(root: &Path) -> String {
 }
 
 #[test]
-fn the_program_tells_its_version_first() {
+fn the_version_flags_print_one_line_that_starts_with_the_version() {
     let plain = env!("CARGO_PKG_VERSION");
     for flag in ["--version", "-V"] {
         let ran = run(&[flag], &[], "");
@@ -66,7 +66,7 @@ fn the_program_tells_its_version_first() {
 }
 
 #[test]
-fn the_commit_and_its_day_in_utc_are_told() {
+fn the_version_includes_the_commit_and_its_utc_date() {
     let (_keep, root) = checkout();
     let sources = git_sources(&root).unwrap();
     assert_eq!(sources.commit, head(&root));
@@ -74,7 +74,7 @@ fn the_commit_and_its_day_in_utc_are_told() {
 }
 
 #[test]
-fn what_is_not_known_is_left_out() {
+fn an_unknown_commit_or_date_is_left_out() {
     let known = |commit: &str| Sources { commit: commit.to_owned(), date: None };
     assert_eq!(version_text("1.2.3", &known("abcdef123"), false), "1.2.3 (abcdef123)");
     assert_eq!(version_text("1.2.3", &known(""), false), "1.2.3");
@@ -83,7 +83,7 @@ fn what_is_not_known_is_left_out() {
 }
 
 #[test]
-fn a_change_of_what_is_built_is_dirty_and_one_beside_it_is_not() {
+fn only_changes_to_the_sources_make_the_commit_dirty() {
     let (_keep, root) = checkout();
     let clean = head(&root);
     fs::write(root.join("README.md"), "read me again\n").unwrap();
@@ -99,7 +99,7 @@ fn a_change_of_what_is_built_is_dirty_and_one_beside_it_is_not() {
 }
 
 #[test]
-fn without_git_or_within_the_checkout_of_something_else_no_commit_is_known() {
+fn the_commit_is_unknown_without_git_or_inside_another_checkout() {
     let nowhere = tempfile::tempdir().unwrap();
     assert_eq!(git_sources(nowhere.path()), None);
     assert_eq!(git_files(nowhere.path()), Vec::<PathBuf>::new());
@@ -113,7 +113,7 @@ fn without_git_or_within_the_checkout_of_something_else_no_commit_is_known() {
 }
 
 #[test]
-fn a_packaged_crate_brings_its_commit_along() {
+fn a_packaged_crate_gets_its_commit_from_cargo_vcs_info() {
     let folder = tempfile::tempdir().unwrap();
     let info = |text: &str| {
         fs::write(folder.path().join(".cargo_vcs_info.json"), text).unwrap();
@@ -129,14 +129,14 @@ fn a_packaged_crate_brings_its_commit_along() {
     }
 }
 
-/// What cargo sees of the files that it watches.
+/// The modification times of `files`, which cargo uses to detect changes.
 fn seen(files: &[PathBuf]) -> Vec<(PathBuf, std::time::SystemTime)> {
     let time = |p: &PathBuf| fs::metadata(p).unwrap().modified().unwrap();
     files.iter().map(|p| (p.clone(), time(p))).collect()
 }
 
 #[test]
-fn a_new_commit_changes_a_watched_file_wherever_git_keeps_it_and_looking_changes_none() {
+fn a_commit_changes_a_watched_file_but_reading_the_commit_does_not() {
     let (keep, root) = checkout();
     let tree = keep.path().canonicalize().unwrap().join("tree");
     git(&root, &["branch", "side/way"]);
@@ -164,7 +164,7 @@ fn a_new_commit_changes_a_watched_file_wherever_git_keeps_it_and_looking_changes
     follows(&root, "a detached head");
 }
 
-/// Builds a small crate with this build script; whether it was compiled, and what it says.
+/// Runs `cargo run` in `root`. Returns whether cargo compiled the crate, and what the program printed.
 fn built(root: &Path, profile: &[&str], env: &[(&str, &str)]) -> (bool, String) {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in std::env::vars().filter(|(n, _)| n.starts_with("CARGO_") || n == "RUSTFLAGS") {
@@ -182,14 +182,14 @@ fn built(root: &Path, profile: &[&str], env: &[(&str, &str)]) -> (bool, String) 
 }
 
 #[test]
-fn cargo_builds_anew_when_the_commit_moves_and_not_otherwise() {
+fn cargo_rebuilds_only_when_the_commit_or_the_sources_change() {
     let (_keep, root) = checkout();
     fs::write(
         root.join("Cargo.toml"),
         "[package]\nname = \"small\"\nversion = \"0.1.0\"\nedition = \"2024\"\n[workspace]\n",
     )
     .unwrap();
-    // as cargo writes it, which would change any other
+    // Exactly as cargo writes it. Otherwise cargo would rewrite the file and make the checkout dirty.
     let lock = "# This file is automatically @generated by Cargo.\n# It is not intended for manual editing.\n\
                 version = 4\n\n[[package]]\nname = \"small\"\nversion = \"0.1.0\"\n";
     fs::write(root.join("Cargo.lock"), lock).unwrap();
@@ -216,7 +216,7 @@ fn cargo_builds_anew_when_the_commit_moves_and_not_otherwise() {
     fs::write(root.join("src/main.rs"), format!("// more\n{main}")).unwrap();
     let dirty = format!("{}-dirty", head(&root));
     assert_eq!(release(&[]), (true, format!("0.1.0 ({dirty} {DAY})|{dirty}")));
-    // without a commit nothing is built anew after one
+    // A debug build doesn't include the commit, so a new commit causes no rebuild.
     assert_eq!(built(&root, &[], &[]), (true, "0.1.0 (debug build)|".to_owned()));
     commit(&root);
     assert_eq!(built(&root, &[], &[]), (false, "0.1.0 (debug build)|".to_owned()));

@@ -1,4 +1,4 @@
-//! The network, and single sessions, fail under a running dashboard and a running worker.
+//! Failures of the network or of single sessions, while a dashboard and a worker run.
 
 use crate::support;
 use std::sync::{Arc, Mutex};
@@ -20,12 +20,12 @@ async fn the_listen_sessions_are_terminated() {
         let sql = "select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'pgwake/listen%'";
         run(&s.outside().await, sql).await;
     };
-    // it is back within milliseconds: what stays is the event
+    // The listener reconnects within milliseconds, so only the event stays on the screen.
     let outage = Outage { lasts: false, ..an("listener terminated", |t| t.contains("57P01")) };
     stage.survives(outage, end, async |_: &mut Stage| ()).await;
 }
 
-/// Freezes the sessions of one purpose, and lets them go.
+/// Tests an outage in which the sessions with this purpose are frozen, and later thawed.
 async fn frozen(name: &'static str, purpose: &'static str, says: fn(&str) -> bool, lasts: bool) {
     let stage = Stage::new(&[], plainly).await;
     let pids: Arc<Mutex<Vec<u32>>> = Arc::default();
@@ -51,11 +51,11 @@ async fn the_listen_sessions_are_frozen_with_their_sockets_open() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_sessions_that_watch_are_frozen_with_their_sockets_open() {
+async fn the_sampler_sessions_are_frozen_with_their_sockets_open() {
     frozen("watching sessions frozen", "stats", |t| head(t).contains("s old"), false).await;
 }
 
-/// By TCP, over a wire.
+/// Tests an outage in which both programs connect through a `Wire` that is switched to `way`.
 async fn over_a_wire(way: Way, outage: Outage) {
     let wire: Arc<Mutex<Option<Wire>>> = Arc::default();
     let own = wire.clone();
@@ -81,20 +81,20 @@ async fn over_a_wire(way: Way, outage: Outage) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_network_swallows_everything() {
+async fn the_network_silently_drops_all_traffic() {
     let says = |t: &str| head(t).contains("s old") && head(t).contains("stale");
     over_a_wire(Way::Hole, Outage { within: SILENT, ..an("network black hole", says) }).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_slow_network_costs_time_but_neither_truth_nor_jobs() {
+async fn on_a_slow_network_the_dashboard_is_healthy_and_no_job_is_lost() {
     let slow = Way::Slow(Duration::from_millis(150));
     // Network latency doesn't load the server, so samples come as often as before.
     let outage = Outage { within: SILENT, lasts: false, ..an("network slow, 300 ms a round", is_well) };
     over_a_wire(slow, outage).await;
 }
 
-/// Where libfaketime is: of the package of that name.
+/// The path of libfaketime, from the package `faketime`.
 fn faketime() -> String {
     let places = [
         "/usr/lib/x86_64-linux-gnu/faketime",
@@ -107,7 +107,7 @@ fn faketime() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_clock_of_this_machine_is_set_forward_and_back_and_ages_are_the_servers_all_the_same() {
+async fn ages_follow_the_server_clock_when_the_local_clock_jumps() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("offset");
     std::fs::write(&file, "+0").unwrap();
@@ -135,7 +135,7 @@ async fn the_clock_of_this_machine_is_set_forward_and_back_and_ages_are_the_serv
             now.get(..2) != before.get(..2) && !now.is_empty()
         });
         stage.screen.wait("all is well", is_well);
-        // a due job is as old as the server says
+        // Ages must come from the server's clock, not from the faked one.
         run(
             &stage.admin().await,
             "insert into pgwake.jobs (job_type, run_at) values ('slow', now() + interval '1 day')",
@@ -152,7 +152,7 @@ async fn the_clock_of_this_machine_is_set_forward_and_back_and_ages_are_the_serv
             assert!(!head(&text).contains(word), "{offset}: {word} in\n{text}");
         }
     }
-    // whoever stood still, or seems to have, looks anew: no session is left over by it
+    // The clock jumps must not leave extra sessions behind.
     wait_until("as many sessions as ever", DEADLINE, async || (stage.sessions().await == 6).then_some(()))
         .await;
 }

@@ -1,4 +1,4 @@
-//! Outages of the server under a running dashboard and a running worker.
+//! Outages of the server while a dashboard and a worker run.
 
 use crate::outage;
 use crate::program;
@@ -22,7 +22,7 @@ fn an(name: &'static str, says: fn(&str) -> bool) -> Outage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_server_is_stopped_in_order() {
+async fn the_server_is_stopped_gracefully() {
     let stage = Stage::new(&[], plainly).await;
     let (stop, start) = (
         async |s: &mut Stage| s.server.stop_only(Halt::Fast).unwrap(),
@@ -42,20 +42,20 @@ async fn the_server_is_stopped_immediately() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_process_of_the_server_crashes_and_takes_all_sessions_with_it() {
+async fn a_backend_crashes_and_takes_all_sessions_with_it() {
     let stage = Stage::new(&[], plainly).await;
     let crash = async |s: &mut Stage| {
         let pid = s.pids("stats").await[0].to_string();
         assert!(Command::new("kill").args(["-KILL", &pid]).status().unwrap().success());
     };
-    // it recovers by itself
+    // The server recovers by itself.
     let outage = Outage { lasts: false, ..an("server crashed", lost) };
     stage.survives(outage, crash, async |_: &mut Stage| ()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_connection_is_free() {
-    // a superuser has connections of its own
+async fn all_connection_slots_are_taken() {
+    // Connect as an ordinary role, because superusers have reserved connection slots.
     let stage = Stage::new(&[("max_connections", "20")], async |server, db| {
         let admin = support::connect(db.conninfo()).await;
         run(&admin, "create role watcher login; grant pg_read_all_stats to watcher; grant usage on schema pgwake to watcher;
@@ -68,7 +68,7 @@ async fn no_connection_is_free() {
     let crowd: Arc<Mutex<Vec<Client>>> = Arc::default();
     let (more, none) = (crowd.clone(), crowd);
     let fill = async move |s: &mut Stage| {
-        // whoever is quicker: until none of theirs is left, nor on its way
+        // Race the dashboard and the worker for the slots, until neither has a session or is opening one.
         let mut quiet = 0;
         while quiet < 3 {
             while let Ok((client, connection)) = tokio_postgres::connect(&s.text, NoTls).await {
@@ -104,7 +104,7 @@ async fn the_password_is_changed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_database_is_dropped_and_made_again() {
+async fn the_database_is_dropped_and_recreated() {
     let stage = Stage::new(&[], plainly).await;
     let drop = async |s: &mut Stage| {
         run(&s.outside().await, &format!("drop database {} with (force)", s.db.name)).await;
@@ -119,7 +119,7 @@ async fn the_database_is_dropped_and_made_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn quiet_sessions_are_ended_by_the_server_but_ours_are_not() {
+async fn our_sessions_survive_the_idle_timeouts_of_the_server() {
     let mut stage = Stage::new(&[], plainly).await;
     let admin = stage.outside().await;
     run(&admin, "alter system set idle_session_timeout = '1s'").await;
@@ -130,7 +130,7 @@ async fn quiet_sessions_are_ended_by_the_server_but_ours_are_not() {
         (now.as_deref() == Some("1s")).then_some(())
     };
     support::wait_until("the setting is in force", support::DEADLINE, set).await;
-    // somebody else's session is ended, and by then ours would have been, too
+    // Once the timeout has ended this idle session, it would have ended pgwake's too.
     support::wait_until("the server ends who is quiet", support::DEADLINE, async || {
         admin.is_closed().then_some(())
     })

@@ -1,4 +1,4 @@
-//! The table goes away, or cannot be written to, under a running dashboard and a running worker.
+//! The table disappears or can't be written to, while a dashboard and a worker run.
 
 use crate::program;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ async fn the_table_is_renamed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_tables_are_dropped_and_made_again() {
+async fn the_tables_are_dropped_and_recreated() {
     let stage = Stage::new(&[], plainly).await;
     let drop = async |s: &mut Stage| {
         run(&s.admin().await, "drop schema pgwake cascade").await;

@@ -1,4 +1,4 @@
-//! The driver of one library: installed once, run as a process of its own for each command.
+//! Installs a library's driver once, and runs it in a new process for each command.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;
@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-/// A command of a driver has a deadline of its own, which is shorter.
+/// Time limit for a driver's command. The driver has a shorter deadline of its own.
 const LIMIT: Duration = Duration::from_secs(120);
-/// Packages come over the network.
+/// Time limit for each installation step, which may download packages.
 const INSTALL_LIMIT: Duration = Duration::from_secs(600);
 
-/// What a library is written in, and so where it comes from.
+/// A library's language, which determines how it's installed.
 #[derive(Clone, Copy)]
 enum Kind {
     Python,
@@ -22,7 +22,7 @@ enum Kind {
 }
 
 impl Kind {
-    /// Of a driver's folder: by the list of what it needs.
+    /// Detects the language from the manifest in a driver's folder.
     fn of(folder: &Path) -> Option<Self> {
         [Self::Python, Self::Node, Self::Rust].into_iter().find(|k| folder.join(k.list()).exists())
     }
@@ -35,7 +35,7 @@ impl Kind {
         }
     }
 
-    /// What it runs beside the list, and what those have in common: found from where the file is, except by Python.
+    /// The source files to copy along with the manifest: the driver and the shared kit. Python drivers run in place.
     fn files(self) -> &'static [&'static str] {
         match self {
             Self::Python => &[],
@@ -70,14 +70,14 @@ fn root() -> PathBuf {
 }
 
 impl Driver {
-    /// `home`: where installs stay; `env`: how to reach the database, and where runs are written down.
+    /// `home` keeps the installations. `env` says how to reach the database and where to log the runs of jobs.
     pub fn new(name: &str, home: &Path, env: Vec<(String, String)>) -> Self {
         let here = root().join(name);
         let kind = Kind::of(&here).expect("a driver");
         Self { name: name.to_owned(), kind, here, home: home.join(name), env }
     }
 
-    /// Installs the library, unless that very version is there.
+    /// Installs the library, unless the same version is already installed.
     pub fn install(&self) -> Result<(), String> {
         let list = self.here.join(self.kind.list());
         let text =
@@ -87,14 +87,14 @@ impl Driver {
         std::fs::create_dir_all(&self.home).map_err(|e| e.to_string())?;
         if !matches!(self.kind, Kind::Python) {
             for file in self.kind.files().iter().copied().chain([self.kind.list()]) {
-                // Rust finds the kit where it is here; Node finds packages only from beside them
+                // Rust keeps the kit's relative path. Node's kit goes into the install folder, next to the packages.
                 let kept = Path::new(file).file_name().filter(|_| matches!(self.kind, Kind::Node));
                 let to = kept.map_or_else(|| self.home.join(file), |name| self.home.join(name));
                 std::fs::copy(self.here.join(file), to).map_err(|e| format!("{file}: {e}"))?;
             }
         }
         if matches!(self.kind, Kind::Rust) {
-            // a program is made of its source, too
+            // A Rust driver must also be rebuilt when its source changes.
             for file in self.kind.files() {
                 wanted += &text(&self.here.join(file))?;
             }
@@ -118,7 +118,7 @@ impl Driver {
                 self.step(Command::new("npm").args(flags).current_dir(&self.home))?;
             }
             Kind::Rust => {
-                // built once for all of them, away from this package's own target
+                // All Rust drivers share one target folder, separate from pgwake's.
                 let mut cargo = Command::new("cargo");
                 cargo.args(["build", "--quiet"]).current_dir(&self.home);
                 cargo.env("CARGO_TARGET_DIR", self.built()).env("CARGO_PROFILE_DEV_DEBUG", "0");
@@ -128,7 +128,7 @@ impl Driver {
         std::fs::write(mark, wanted).map_err(|e| e.to_string())
     }
 
-    /// Where programs in Rust are built.
+    /// The target folder of the Rust drivers.
     fn built(&self) -> PathBuf {
         self.home.with_file_name("cargo")
     }
@@ -147,7 +147,7 @@ impl Driver {
                 c
             }
             Kind::Node => {
-                // a node that is new enough comes as a package
+                // A recent enough Node.js is installed as an npm package.
                 let mut c = Command::new(self.home.join("node_modules/.bin/node"));
                 c.arg(self.home.join("peer.mjs"));
                 c
@@ -165,14 +165,14 @@ impl Driver {
         command
     }
 
-    /// The end of what its processes had to say.
+    /// The end of the driver's standard error.
     pub fn log(&self) -> String {
         let text = std::fs::read_to_string(self.home.join("log")).unwrap_or_default();
         let from = text.char_indices().rev().nth(2_000).map_or(0, |(i, _)| i);
         text[from..].to_owned()
     }
 
-    /// Runs a command to its end: its last line.
+    /// Runs a command to completion, and parses the last line of its output as JSON.
     pub fn run(&self, args: &[&str]) -> Result<Value, String> {
         let mut child = self.command(args).spawn().map_err(|e| e.to_string())?;
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
@@ -188,7 +188,7 @@ impl Driver {
         serde_json::from_str(&line).map_err(|e| format!("{} {args:?} said {line:?}: {e}", self.name))
     }
 
-    /// Starts its worker, which holds jobs for ever: the process, and the ids.
+    /// Starts the library's worker with jobs that never finish. Returns the process and the ids of those jobs.
     pub fn hold(&self) -> Result<(Child, Vec<String>), String> {
         let mut child = self.command(&["hold"]).env("PEER_HOLD", "1").spawn().map_err(|e| e.to_string())?;
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
@@ -201,7 +201,7 @@ impl Driver {
     }
 }
 
-/// The Python of a list of packages: one that says `# python 3.12` needs that or a newer one.
+/// Finds a Python for a requirements file. A line such as `# python 3.12` sets the minimum version.
 fn python(list: &str) -> Result<PathBuf, String> {
     let Some(least) = list.lines().find_map(|l| l.strip_prefix("# python 3.")) else {
         return Ok("python3".into());
@@ -213,7 +213,7 @@ fn python(list: &str) -> Result<PathBuf, String> {
     };
     let named = ["python3", "python3.14", "python3.13", "python3.12"].map(PathBuf::from);
     let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-    // as pyenv keeps them
+    // Also try the versions that pyenv installed.
     let kept = std::fs::read_dir(home.join(".pyenv/versions")).into_iter().flatten();
     let kept = kept.filter_map(|e| Some(e.ok()?.path().join("bin/python3")));
     named
@@ -223,7 +223,7 @@ fn python(list: &str) -> Result<PathBuf, String> {
         .ok_or_else(|| format!("no Python 3.{least} or newer here"))
 }
 
-/// Ends a driver and all that it started, as a crash would.
+/// Kills a driver and all its child processes, as in a crash.
 pub fn kill_group(child: &mut Child) {
     let _ = Command::new("kill").args(["-9", "--", &format!("-{}", child.id())]).status();
     let _ = child.wait();

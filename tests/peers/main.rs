@@ -1,6 +1,6 @@
-//! Real queue libraries: what pgwake shows of each without any option is compared with the library's own counts; a job that a
-//! killed worker left behind is released, and the library's own worker runs it once more and ends it.
-//! `tests/peers/run [--million] [NAME…]`.
+//! Tests against real queue libraries. The figures that pgwake shows without any options must match the library's own
+//! counts. Then pgwake releases a killed worker's job, and the library's worker must run it exactly once more.
+//! Run them with `tests/peers/run [--million] [NAME…]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -18,7 +18,7 @@ use driver::{Driver, kill_group};
 use pgwake::demo::{Options, Server};
 use serde_json::Value;
 
-/// What was looked at, and how it came out.
+/// The checks of one library, with their results.
 struct Row {
     name: String,
     found: Vec<(&'static str, Result<String, String>)>,
@@ -104,7 +104,7 @@ fn one(
     driver.run(&["migrate"])?;
     driver.run(&["finish"])?;
     let (mut holder, held) = driver.hold()?;
-    // of some libraries it cannot be told what is held
+    // Some libraries' tables don't show which jobs are running.
     let tells = sample(&conninfo)?["running"]["quality"] != "unknown";
     if tells {
         row.found.push(("leases while the worker lives", leases_are(&conninfo, &held)));
@@ -131,14 +131,14 @@ fn one(
     Ok(())
 }
 
-/// A command that fails and says why.
+/// Checks that a command fails with exit code 1 and an error message.
 fn unknown(args: &[&str]) -> Result<String, String> {
     let ran = program::run(args, &[], "");
     let said = ran.err.trim().to_owned();
     if ran.code == 1 && !said.is_empty() { Ok(said) } else { Err(format!("exit {}: {said}", ran.code)) }
 }
 
-/// One of the held jobs is released, once, and its own worker runs it once more.
+/// Checks that a running job can be released only once, and that the library's worker then runs it once more.
 fn is_released(
     driver: &Driver,
     conninfo: &str,
@@ -158,10 +158,10 @@ fn is_released(
     Ok(())
 }
 
-/// Starts of a job so far.
+/// Counts how often a job has started so far.
 fn started(runs: &Path, id: &str) -> usize {
     let text = std::fs::read_to_string(runs).unwrap_or_default();
-    // what names a job on the screen may have its queue before it
+    // Drivers log the id as pgwake shows it, which may start with the name of the queue.
     text.lines().filter(|l| l.strip_suffix(" start").is_some_and(|job| job == id)).count()
 }
 
@@ -173,7 +173,7 @@ fn json(args: &[&str]) -> Result<Value, String> {
     serde_json::from_str(&ran.out).map_err(|e| format!("{e}: {}", ran.out))
 }
 
-/// The one queue of the database, found without any option.
+/// A sample of the database's only queue, which pgwake must find without any options.
 fn sample(conninfo: &str) -> Result<Value, String> {
     let status = json(&["status", "--json", conninfo])?;
     match status["queues"].as_array().map(Vec::as_slice) {
@@ -186,7 +186,7 @@ fn counts_are(conninfo: &str, own: &Value) -> Result<String, String> {
     let sample = sample(conninfo)?;
     for state in ["ready", "scheduled", "running", "failed"] {
         let shown = &sample[state];
-        // what the library cannot tell is unknown, and not nothing
+        // A count that the library doesn't have must be unknown, not zero.
         let quality = if own[state].is_null() { "unknown" } else { "exact" };
         if shown["value"] != own[state] || shown["quality"] != quality {
             return Err(format!("{state}: the library says {}, shown is {shown}", own[state]));

@@ -1,4 +1,4 @@
-//! Bounded cost: a million finished jobs beside the others, and no statement of a pass reads the table.
+//! Checks that cost stays bounded: with a million finished jobs, no statement of a pass may scan the whole table.
 
 use std::time::Instant;
 
@@ -6,7 +6,7 @@ use pgwake::postgres::{Conninfo, Options, Purpose, Session};
 use pgwake::queue::{Queue, open_all};
 use tokio_postgres::NoTls;
 
-/// Longest that one pass over a library's table may take, on a machine that does other things.
+/// Time limit for counting a library's jobs, with slack for a busy machine.
 const PASS_MS: f64 = 250.0;
 
 /// Runs SQL on a session of its own.
@@ -16,7 +16,7 @@ pub async fn execute(conninfo: &str, sql: &str) -> Result<(), String> {
     client.batch_execute(sql).await.map_err(|e| format!("{e:?}"))
 }
 
-/// Where it is, a session there as the monitor has one, and the queues that are found without options.
+/// Connects like the sampler. Returns the connection settings, the session, and the queues found without any options.
 pub async fn detected(conninfo: &str) -> Result<(Conninfo, Session, Vec<Queue>), String> {
     let options = Options { conninfo: Some(conninfo.to_owned()), ..Options::default() };
     let place = Conninfo::resolve(&options, &|_| None).map_err(|e| e.to_string())?;
@@ -25,7 +25,7 @@ pub async fn detected(conninfo: &str) -> Result<(Conninfo, Session, Vec<Queue>),
     Ok((place, session, queues))
 }
 
-/// Fills the table, and judges every statement of a pass by its plan and the pass by its time.
+/// Fills the table, checks the plan of every statement in a pass, and times the counts.
 pub async fn judge(name: &str, conninfo: &str) -> Result<String, String> {
     let file = format!("{}/tests/peers/{name}/million.sql", env!("CARGO_MANIFEST_DIR"));
     let sql = std::fs::read_to_string(&file).map_err(|e| format!("{file}: {e}"))?;

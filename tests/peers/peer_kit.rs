@@ -1,4 +1,4 @@
-//! What the drivers in Rust share. Each driver is a program of its own, with the runner's commands.
+//! Code that the Rust drivers share. Each driver is a separate program that implements the test runner's commands.
 
 #![allow(dead_code)]
 
@@ -9,20 +9,20 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-/// The answer of a command.
+/// The result of a command.
 pub type Answer = Result<Value, Box<dyn Error + Send + Sync>>;
 
-/// Where the database is.
+/// The database's connection URL.
 pub fn url() -> String {
     std::env::var("DATABASE_URL").expect("DATABASE_URL")
 }
 
-/// Whether handlers of "send" never end in this process.
+/// Whether the "send" handler blocks in this process instead of finishing.
 fn holds() -> bool {
     std::env::var("PEER_HOLD").is_ok_and(|v| v == "1")
 }
 
-/// One line for the start or the end of a run; lines this short are appended whole.
+/// Logs the start or end of a run. A line this short is appended atomically.
 pub fn note(job: impl Display, what: &str) {
     let path = std::env::var("PEER_RUNS").expect("PEER_RUNS");
     let mut runs = std::fs::OpenOptions::new().append(true).open(path).expect("the list of runs");
@@ -38,7 +38,7 @@ pub async fn run_send(job: impl Display) {
     note(&job, "end");
 }
 
-/// Asks until there is an answer.
+/// Polls `probe` until it returns a value. Panics after 60 s.
 pub async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut probe: impl FnMut() -> F) -> T {
     let end = Instant::now() + Duration::from_secs(60);
     loop {
@@ -50,12 +50,12 @@ pub async fn until<T, F: Future<Output = Option<T>>>(what: &str, mut probe: impl
     }
 }
 
-/// An answer of a command that goes on.
+/// Prints a result as one line of JSON. A command that never returns calls this itself.
 pub fn say(answer: &Value) {
     println!("{answer}");
 }
 
-/// Says which jobs are held, once there are two, and goes on for ever.
+/// Waits until two jobs are running, prints their ids, and then never returns.
 pub async fn tell_held<T, F: Future<Output = Option<Vec<String>>>>(mut held: impl FnMut() -> F) -> T {
     let two = |ids: &Vec<String>| ids.len() == 2;
     let ids = until("both are held", || {
@@ -67,24 +67,24 @@ pub async fn tell_held<T, F: Future<Output = Option<Vec<String>>>>(mut held: imp
     std::future::pending().await
 }
 
-/// A library's client and worker: the runner's commands.
+/// The test runner's commands, implemented with a library's client and worker.
 #[allow(async_fn_in_trait)]
 pub trait Peer {
-    /// Makes its schema with its own migrations.
+    /// Creates the schema with the library's own migrations.
     async fn migrate(&self) -> Answer;
-    /// Adds two jobs that succeed and three that fail, and works until they have.
+    /// Adds two jobs that succeed and three that fail, and runs a worker until all have finished.
     async fn finish(&self) -> Answer;
-    /// Adds two jobs whose handlers do not end, says which they are, and goes on.
+    /// Adds two jobs whose handlers block, prints their ids, and keeps running.
     async fn hold(&self) -> Answer;
-    /// Adds jobs: five that are due, then four that are due in an hour.
+    /// Adds `count` jobs that are due in `hours` hours.
     async fn add(&self, count: usize, hours: u64) -> Answer;
-    /// Its own figures.
+    /// The library's own job counts.
     async fn counts(&self) -> Answer;
-    /// Works until that job has ended.
+    /// Runs a worker until this job has finished.
     async fn work(&self, id: &str) -> Answer;
 }
 
-/// Carries out the command of the command line, prints what it gave as one line of JSON, and leaves without waiting for
+/// Runs the command given on the command line and prints its result as one line of JSON. Then exits without waiting for
 /// a worker's threads.
 pub async fn main(peer: impl Peer) -> ! {
     let mut args = std::env::args().skip(1);

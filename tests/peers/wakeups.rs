@@ -1,4 +1,4 @@
-//! Wake-ups of the real library: heard on the channels that the profile names while its own client adds jobs.
+//! Checks that the library's client sends wake-ups on the channels that its profile names.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -9,10 +9,10 @@ use pgwake::queue::channels;
 
 use crate::million::detected;
 
-/// How long a wake-up may be under way before it counts as none.
+/// How long to wait for a wake-up.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// Listens as the dashboard does while `add` has the library add jobs. `Ok`: what came, in words.
+/// Listens like the dashboard while `add` makes the library add jobs. `Ok` describes the wake-ups that arrived.
 pub async fn heard(conninfo: &str, add: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
     let (place, _session, queues) = detected(conninfo).await?;
     let names = channels(&queues);

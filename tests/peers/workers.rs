@@ -1,4 +1,4 @@
-//! The example workers in other languages: 100 jobs wait when they start, one is killed halfway, and no job gets lost.
+//! Tests the example workers in other languages: 100 jobs are waiting, a worker is killed midway, and no job gets lost.
 
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader};
@@ -84,7 +84,7 @@ async fn until(client: &Client, count: i64, sql: &str) -> Result<Duration, Strin
     }
 }
 
-/// `url` has a database without tables.
+/// Tests one example worker. `url` must point to an empty database.
 pub async fn judge(name: &str, home: &Path, url: &str) -> Result<String, String> {
     let command = install(name, home)?;
     let migrated = program::run(&["migrate", url], &[], "");
@@ -106,7 +106,7 @@ pub async fn judge(name: &str, home: &Path, url: &str) -> Result<String, String>
     if !(19..100).contains(&before) {
         return Err(format!("{before} jobs were done when it was killed"));
     }
-    // its lease would expire after five minutes
+    // Expire the killed worker's lease now, instead of waiting five minutes.
     run("update pgwake.jobs set locked_until = now() where status = 'running'").await?;
 
     let mut second = Worker::start(&command, url)?;

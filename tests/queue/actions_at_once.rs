@@ -1,5 +1,5 @@
-//! Every hand at once, on the jobs that workers claim, renew and finish at the same moment: nothing deadlocks,
-//! and no job is lost.
+//! Runs every manual action while workers claim, renew and finish the same jobs. Nothing may deadlock,
+//! and no job may get lost.
 
 use crate::support;
 use std::sync::Arc;
@@ -15,23 +15,23 @@ use pgwake::demo::{Options, Server};
 use pgwake::model::{JobAction, JobMatch, JobQuery};
 use pgwake::queue::{Failure, Queue};
 
-/// What came of the hands.
+/// Counts of the jobs that the concurrent tasks changed, skipped or added.
 #[derive(Debug, Default)]
 struct Tally {
-    /// By bulk release.
+    /// Jobs released in bulk.
     released: AtomicU64,
-    /// By bulk retry.
+    /// Jobs retried in bulk.
     retried: AtomicU64,
-    /// One by one.
+    /// Single-job actions that succeeded.
     acted: AtomicU64,
-    /// Those that had moved on.
+    /// Single-job actions that were skipped because the job had changed or was locked.
     moved: AtomicU64,
-    /// In place of jobs that are done, so that the hands never run out of jobs.
+    /// Jobs added to replace finished ones, so that the actions never run out of jobs.
     added: AtomicU64,
 }
 
 impl Tally {
-    /// Whether every hand has met the workers often enough.
+    /// Whether bulk releases, bulk retries, single actions and skipped actions have all happened often enough.
     fn is_enough(&self) -> bool {
         [&self.released, &self.retried, &self.acted, &self.moved]
             .into_iter()
@@ -49,7 +49,7 @@ async fn worker(db: &Db, queue: Queue, tally: Arc<Tally>, n: u32) {
         let claims: Vec<_> =
             claim(&one, &queue, &format!("w{n}"), 25, lease).await.iter().map(key).collect();
         if round % 4 == 2 {
-            // It crashes, and its leases have expired already.
+            // Simulate a crash: abandon the jobs, whose leases have already expired.
             continue;
         }
         let (done, fail) = claims.split_at(usize::from(round % 5 == 0 && !claims.is_empty()));
@@ -64,7 +64,7 @@ async fn worker(db: &Db, queue: Queue, tally: Arc<Tally>, n: u32) {
             queue.done(&one, done).await?;
             queue.failed(&one, &failures).await
         };
-        // the same claims renewed on one session and ended on another, at the same moment
+        // Renew the leases on one session while finishing the same jobs on another.
         let (renewed, ended) = tokio::join!(queue.renew(&other, &claims, lease), ends);
         renewed.unwrap();
         ended.unwrap();
@@ -73,7 +73,7 @@ async fn worker(db: &Db, queue: Queue, tally: Arc<Tally>, n: u32) {
     }
 }
 
-/// Releases in bulk and one by one.
+/// Releases leases, in bulk and one by one.
 async fn releaser(db: &Db, queue: Queue, tally: Arc<Tally>) {
     let session = session(db).await;
     while !tally.is_enough() {
@@ -86,7 +86,7 @@ async fn releaser(db: &Db, queue: Queue, tally: Arc<Tally>) {
     }
 }
 
-/// Retries, gives up and makes due whatever the lists show.
+/// Retries failed jobs in bulk, then applies retry, give up and run now to the listed jobs.
 async fn hand(db: &Db, queue: Queue, tally: Arc<Tally>) {
     let session = session(db).await;
     while !tally.is_enough() {
@@ -94,7 +94,7 @@ async fn hand(db: &Db, queue: Queue, tally: Arc<Tally>) {
         tally.retried.fetch_add(retried.iter().sum(), Ordering::Relaxed);
         for row in queue.jobs(&session, &JobQuery::default(), 20, 5).await.unwrap() {
             let seen = shown(&session, &queue, &row.id).await;
-            // given up more rarely, or nothing would be left to do
+            // Give up only some of the jobs, or the workers would run out of work.
             let fits = |a: &JobAction| {
                 *a != JobAction::Release
                     && a.applies_to(row.state)
@@ -110,8 +110,8 @@ async fn hand(db: &Db, queue: Queue, tally: Arc<Tally>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_hand_at_once_with_workers_on_the_same_jobs_never_deadlocks_and_loses_no_job() {
-    // a deadlock would be found at once
+async fn concurrent_actions_and_workers_never_deadlock_or_lose_a_job() {
+    // Detect deadlocks quickly.
     let settings = vec![("deadlock_timeout".to_owned(), "10ms".to_owned())];
     let server = Server::start(Options { settings, ..copied() }).unwrap();
     for profile in ["jobs", "outbox", "jobs-plain"] {

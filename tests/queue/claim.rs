@@ -1,4 +1,4 @@
-//! Claiming: nobody shares a job, the limit holds, one order for ready and expired.
+//! Claims: no two workers get the same job, the limit holds, and ready jobs and expired leases share one order.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,7 +16,7 @@ async fn claimers_at_the_same_moment_never_share_a_job() {
     fill(&main, &queue, 100).await;
     let gate = db.connect().await;
     let watch = db.connect().await;
-    // every claimer stands at the table's door before it opens
+    // Block all claimers on a table lock, so that they start at the same moment.
     run(&gate, "begin; lock table pgwake.jobs in access exclusive mode").await;
     let mut claimers = Vec::new();
     for n in 0..8 {
@@ -37,11 +37,11 @@ async fn claimers_at_the_same_moment_never_share_a_job() {
             assert!(seen.insert(job.id.clone()), "job {} was given twice", job.id);
         }
     }
-    // A claimer may come back short when the others hold what it looked at, but never with too many.
+    // A claimer may get fewer jobs than it asked for if others have locked the rows, but never more.
     assert!((10..=80).contains(&total), "{total}");
     let running = "select count(*) from pgwake.jobs where status = 'running'";
     assert_eq!(number(&watch, running).await, total);
-    // each holder claimed once
+    // Each worker claimed once, so there must be one token per worker.
     let holders = "select count(distinct locked_by) from pgwake.jobs where status = 'running'";
     let holders = number(&watch, holders).await;
     assert!(holders > 1, "{holders}");
@@ -52,7 +52,7 @@ async fn claimers_at_the_same_moment_never_share_a_job() {
 }
 
 #[tokio::test]
-async fn a_claimer_goes_past_rows_that_another_session_holds_locked() {
+async fn a_claim_skips_rows_locked_by_another_session() {
     for (db, main, queue) in every_builtin().await {
         let all = fill(&main, &queue, 3).await;
         let relation = queue.profile().relation();
@@ -78,15 +78,15 @@ async fn a_claimer_goes_past_rows_that_another_session_holds_locked() {
 
 #[tokio::test]
 async fn the_limit_holds_under_every_plan() {
-    // Without hashing, sorting and materializing, a pick that stands in the WHERE clause would be run again
-    // for every row of the table, and take five more each time.
+    // With hashing, sorting and materializing off, a subquery in the WHERE clause would run again
+    // for every row of the table and claim five more jobs each time.
     let switches =
         ["nestloop", "hashjoin", "mergejoin", "indexscan", "bitmapscan", "hashagg", "sort", "material"];
     for name in ["jobs", "outbox"] {
         let (db, main, queue) = with_queue(name).await;
         let client = db.connect().await;
         let relation = queue.profile().relation();
-        // statistics from when the table was empty, and they stay
+        // Freeze the statistics of the empty table.
         run(&client, &format!("alter table {relation} set (autovacuum_enabled = off); analyze {relation}"))
             .await;
         fill(&main, &queue, 1400).await;
@@ -100,7 +100,7 @@ async fn the_limit_holds_under_every_plan() {
                     format!("set enable_{switch} = {};", if plan & (1 << bit) == 0 { "on" } else { "off" })
                 })
                 .collect();
-            // compiling the absurd costs of a plan that is switched off would only take time
+            // Disabled plan types get huge costs, which would trigger slow JIT compilation.
             main.batch(&format!("set jit = off; {set}"), DEADLINE).await.unwrap();
             let got = claim(&main, &queue, "w", 5, LONG).await;
             taken += 5;
@@ -135,7 +135,7 @@ async fn ready_jobs_and_expired_leases_are_claimed_in_one_order() {
 }
 
 #[tokio::test]
-async fn a_claim_stamps_a_whole_lease_by_the_servers_clock() {
+async fn a_claim_sets_every_lease_column_using_the_server_clock() {
     let (db, main, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     let payload = r#"{"to": "a@b", "n": [1, 2]}"#.to_owned();
@@ -159,7 +159,7 @@ async fn a_claim_stamps_a_whole_lease_by_the_servers_clock() {
 }
 
 #[tokio::test]
-async fn every_claim_has_a_new_token_also_for_the_same_holder() {
+async fn every_claim_gets_a_new_token_even_for_the_same_worker() {
     for (_db, main, queue) in every_builtin().await {
         fill(&main, &queue, 1).await;
         let first = claim_one(&main, &queue, "w", OVER).await;
@@ -174,7 +174,7 @@ async fn every_claim_has_a_new_token_also_for_the_same_holder() {
 }
 
 #[tokio::test]
-async fn a_job_that_died_with_its_holder_on_its_last_attempt_fails_with_the_reason() {
+async fn a_lease_expiring_on_the_last_attempt_fails_the_job_with_a_reason() {
     for (db, main, queue) in every_builtin().await {
         if queue.name() == "outbox" {
             continue; // its attempts count recorded failures only
@@ -207,7 +207,7 @@ async fn a_job_that_died_with_its_holder_on_its_last_attempt_fails_with_the_reas
 }
 
 #[tokio::test]
-async fn a_claim_of_nothing_but_dead_jobs_says_so_and_returns_none() {
+async fn a_claim_that_finds_only_exhausted_jobs_counts_them_and_returns_none() {
     let (db, main, queue) = with_queue("jobs").await;
     fill(&main, &queue, 3).await;
     run(&db.connect().await, "update pgwake.jobs set max_attempts = 1").await;
@@ -217,7 +217,7 @@ async fn a_claim_of_nothing_but_dead_jobs_says_so_and_returns_none() {
 }
 
 #[tokio::test]
-async fn what_became_due_by_time_is_told_from_what_was_enqueued_due() {
+async fn a_claim_reports_whether_a_job_was_scheduled() {
     let (db, main, queue) = with_queue("jobs").await;
     run(
         &db.connect().await,
@@ -232,7 +232,7 @@ async fn what_became_due_by_time_is_told_from_what_was_enqueued_due() {
 }
 
 #[tokio::test]
-async fn the_head_of_the_order_says_when_to_look_again() {
+async fn next_due_reports_when_the_earliest_job_is_due() {
     let (db, main, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     assert_eq!(
@@ -270,7 +270,7 @@ fn from(from: Mark, lease: Duration) -> ClaimRequest {
 }
 
 #[tokio::test]
-async fn a_claim_from_a_mark_passes_over_what_was_due_before_it_and_the_head_does_not() {
+async fn a_claim_from_a_mark_finds_jobs_due_at_or_after_it() {
     for (_db, session, queue) in every_builtin().await {
         fill(&session, &queue, 2).await;
         let last = queue.claim_with(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().last_due;
@@ -290,7 +290,7 @@ async fn a_claim_from_a_mark_passes_over_what_was_due_before_it_and_the_head_doe
 }
 
 #[tokio::test]
-async fn a_claim_and_a_check_of_waiting_jobs_only_leave_out_expired_leases() {
+async fn only_waiting_excludes_expired_leases_from_claims_and_next_due() {
     let (db, session, queue) = with_queue("jobs").await;
     let expired =
         "insert into pgwake.jobs (job_type, status, locked_by, locked_until, lease_token, attempts)
@@ -309,7 +309,7 @@ async fn a_claim_and_a_check_of_waiting_jobs_only_leave_out_expired_leases() {
 }
 
 #[tokio::test]
-async fn a_claim_takes_no_row_of_a_child_table_that_has_the_same_place() {
+async fn a_claim_ignores_child_table_rows_with_the_same_ctid() {
     let (db, session, opened_before) = with_queue("jobs").await;
     let client = db.connect().await;
     run(
@@ -328,7 +328,7 @@ async fn a_claim_takes_no_row_of_a_child_table_that_has_the_same_place() {
         number(&client, &format!("select count(*) from pgwake.jobs where locked_by = '{worker}'")).await
     };
     assert_eq!(count("w").await, 1);
-    // This one doesn't know of the child table.
+    // `opened_before` was opened before the child table existed, so it doesn't know about it.
     let claim = ClaimRequest { limit: 5, ..claim };
     opened_before.claim_with(&session, &claim).await.unwrap();
     assert_eq!((count("w").await, count("other").await), (3, 1));

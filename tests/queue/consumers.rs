@@ -1,4 +1,4 @@
-//! Workers in any language: plain SQL on the tables, and the functions that claim and end jobs.
+//! Workers written in any language, using plain SQL on the tables or the SQL functions that claim and finish jobs.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use crate::support::{DEADLINE, Db, wait_until};
 use pgwake::queue::Failure;
 use tokio_postgres::Client;
 
-/// The claim that tutorials teach: state, worker, lease and attempts, but no token.
+/// A typical claim from a tutorial. It sets state, worker, expiry and attempts, but no token.
 const CLAIM: &str = "
     update pgwake.jobs set status = 'running', locked_by = 'tutorial', locked_until = now() + interval '2 minutes',
            attempts = attempts + 1
@@ -28,7 +28,7 @@ async fn one_job(db: &Db) -> Client {
 const EXPIRE: &str = "update pgwake.jobs set locked_until = now() - interval '1 second'";
 
 #[tokio::test]
-async fn a_job_is_claimed_and_ended_in_plain_sql() {
+async fn a_job_is_claimed_and_finished_in_plain_sql() {
     let db = migrated().await;
     let client = one_job(&db).await;
     run(&client, CLAIM).await;
@@ -55,7 +55,7 @@ async fn a_message_is_claimed_and_sent_in_plain_sql_without_naming_a_worker() {
     assert_eq!(text(&client, message).await, "SENT f t");
 }
 
-/// Jobs are leased without naming a token, and messages without naming a worker.
+/// The plain SQL here never mentions a job's token or a message's worker. Those columns must be cleared anyway.
 #[tokio::test]
 async fn a_lease_is_ended_in_plain_sql_by_clearing_the_columns_that_were_set() {
     let db = migrated().await;
@@ -76,9 +76,9 @@ async fn a_lease_is_ended_in_plain_sql_by_clearing_the_columns_that_were_set() {
     assert_eq!(number(&client, left).await, 0);
 }
 
-/// The receiver's side is the statement from the documentation.
+/// The receiver deduplicates with the statement from the documentation.
 #[tokio::test]
-async fn a_message_sent_twice_is_applied_once_with_the_result_that_was_stored_first() {
+async fn a_message_sent_twice_is_applied_once_with_the_first_stored_result() {
     let db = migrated().await;
     let client = db.connect().await;
     run(
@@ -116,7 +116,7 @@ async fn a_message_sent_twice_is_applied_once_with_the_result_that_was_stored_fi
 }
 
 #[tokio::test]
-async fn every_claim_notes_when_the_job_started() {
+async fn every_claim_records_when_the_job_started() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "select pgwake.create_queue('mails'), pgwake.create_queue('letters', true)").await;
@@ -133,7 +133,7 @@ async fn every_claim_notes_when_the_job_started() {
         for claim in [
             format!("select pgwake.claim{like}('w')"),
             format!("{lease}, locked_by = 'tutorial'"),
-            // as earlier versions of pgwake claim
+            // This is how earlier versions of pgwake claim.
             format!("{lease}, locked_by = 'w', lease_token = gen_random_uuid()"),
         ] {
             let waits = format!("update pgwake.{queue} set status = '{ready}', started_at = '2020-01-01'");
@@ -144,7 +144,7 @@ async fn every_claim_notes_when_the_job_started() {
             );
             assert_eq!(number(&client, &started).await, 1, "{claim}");
         }
-        // a renewal isn't a start
+        // Renewing a lease doesn't change `started_at`.
         run(&client, &format!("update pgwake.{queue} set started_at = '2020-01-01'")).await;
         run(&client, &format!("update pgwake.{queue} set locked_until = now() + interval '1 hour'")).await;
         assert_eq!(
@@ -159,7 +159,7 @@ async fn every_claim_notes_when_the_job_started() {
 }
 
 #[tokio::test]
-async fn who_takes_an_expired_job_in_plain_sql_makes_the_old_token_worthless() {
+async fn reclaiming_an_expired_job_in_plain_sql_invalidates_the_old_token() {
     let db = migrated().await;
     let client = one_job(&db).await;
     let claimed = "select id || ', ' || quote_literal(lease_token) from pgwake.claim('w')";
@@ -172,7 +172,7 @@ async fn who_takes_an_expired_job_in_plain_sql_makes_the_old_token_worthless() {
     }
     let job = "select status || ' ' || locked_by || ' ' || attempts from pgwake.jobs";
     assert_eq!(text(&client, job).await, "running tutorial 2");
-    // and the other way round
+    // The reverse also holds: once `pgwake.claim` takes the job over, the plain SQL worker can't finish it.
     run(&client, EXPIRE).await;
     assert_eq!(number(&client, "select count(*) from pgwake.claim('w')").await, 1);
     run(&client, "update pgwake.jobs set status = 'done' where locked_by = 'tutorial'").await;
@@ -180,7 +180,7 @@ async fn who_takes_an_expired_job_in_plain_sql_makes_the_old_token_worthless() {
 }
 
 #[tokio::test]
-async fn the_functions_claim_renew_and_end_jobs() {
+async fn the_sql_functions_claim_renew_finish_fail_and_defer_jobs() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "select pgwake.enqueue(t) from unnest('{mail,pdf,mail,mail}'::text[]) t").await;
@@ -213,7 +213,7 @@ async fn the_functions_claim_renew_and_end_jobs() {
 }
 
 #[tokio::test]
-async fn a_job_whose_worker_always_crashes_fails_in_the_end() {
+async fn a_job_whose_worker_always_crashes_eventually_fails() {
     let db = migrated().await;
     let client = one_job(&db).await;
     run(&client, "select pgwake.publish('orders', 'k')").await;
@@ -232,7 +232,7 @@ async fn a_job_whose_worker_always_crashes_fails_in_the_end() {
 }
 
 #[tokio::test]
-async fn a_role_needs_only_the_right_to_execute_them_and_nobody_has_it_by_default() {
+async fn the_sql_functions_need_only_execute_which_is_not_granted_by_default() {
     let db = migrated().await;
     let client = one_job(&db).await;
     let role = format!("consumer_{}", db.name);
@@ -253,7 +253,7 @@ async fn a_role_needs_only_the_right_to_execute_them_and_nobody_has_it_by_defaul
 }
 
 #[tokio::test]
-async fn a_worker_that_uses_them_is_reported_and_never_waits_for_its_other_sessions() {
+async fn a_sql_worker_is_reported_and_never_waits_for_its_other_sessions() {
     let db = migrated().await;
     let (client, other) = (one_job(&db).await, db.connect().await);
     run(&client, "select pgwake.claim('w', '{mail}')").await;
@@ -262,7 +262,7 @@ async fn a_worker_that_uses_them_is_reported_and_never_waits_for_its_other_sessi
     run(&client, "begin; update pgwake.workers set seen_at = now()").await;
     run(&other, "set lock_timeout = '1s'; select pgwake.claim('w')").await;
     run(&client, "commit").await;
-    // what it did meanwhile is reported later
+    // The claim made while the worker's row was locked is reported later.
     let both = "select claims_got + claims_empty from pgwake.workers";
     wait_until("both claims are reported", DEADLINE, async || {
         run(&other, "select pgwake.claim('w')").await;
@@ -271,9 +271,9 @@ async fn a_worker_that_uses_them_is_reported_and_never_waits_for_its_other_sessi
     .await;
 }
 
-/// A handler inserts rows that refer to its job, and commits only at its end.
+/// A handler may insert rows that reference its job, and commit only when it finishes.
 #[tokio::test]
-async fn a_job_that_an_open_transaction_refers_to_can_be_claimed_renewed_and_ended() {
+async fn a_foreign_key_lock_does_not_block_claim_renew_or_fail() {
     let (db, session, queue) = with_queue("jobs").await;
     let (client, handler) = (one_job(&db).await, db.connect().await);
     run(&client, "create table imports (job bigint references pgwake.jobs)").await;
@@ -289,7 +289,7 @@ async fn a_job_that_an_open_transaction_refers_to_can_be_claimed_renewed_and_end
 }
 
 #[tokio::test]
-async fn jobs_whose_last_lease_expired_dont_take_the_places_of_others() {
+async fn exhausted_jobs_do_not_count_against_the_claim_limit() {
     let db = migrated().await;
     let client = one_job(&db).await;
     run(
@@ -305,7 +305,7 @@ async fn jobs_whose_last_lease_expired_dont_take_the_places_of_others() {
     for (claim, table, running) in
         [("claim", "jobs", "running"), ("claim_messages", "outbox", "PROCESSING")]
     {
-        // The second one has expired, too, but has attempts left.
+        // The lease of row 2 has expired too, but that row can still be claimed again.
         let leased = format!(
             "update pgwake.{table} set status = '{running}', locked_by = 'x', locked_until = now() - interval '1 ms'
              where id = 2"

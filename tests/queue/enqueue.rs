@@ -1,10 +1,10 @@
-//! `pgwake enqueue -`: jobs in bulk from standard input, a wake-up for each batch, and bad input by its line.
+//! `pgwake enqueue -` adds jobs from standard input, sends one wake-up per batch, and reports bad input by line.
 
 use crate::program::{Ran, run};
 use crate::support::notifications::Ears;
 use crate::support::queue::{ask, migrated, number, run as sql};
 
-/// One line on standard error.
+/// Asserts that the command failed with a one-line error that contains `line`.
 fn failed(ran: &Ran, line: &str) {
     assert_eq!((ran.code, ran.out.as_str()), (1, ""), "{ran:?}");
     assert_eq!(ran.err.trim_end().lines().count(), 1, "{}", ran.err);
@@ -12,7 +12,7 @@ fn failed(ran: &Ran, line: &str) {
 }
 
 #[tokio::test]
-async fn lines_come_in_order_with_one_wake_up_a_batch() {
+async fn lines_are_enqueued_in_order_with_one_wake_up_per_batch() {
     let db = migrated().await;
     let ears = Ears::on(db.conninfo(), &["pgwake_work"]).await;
     let lines: String = (1..=2500).map(|n| format!("{{\"n\": {n}}}\n")).collect();
@@ -25,7 +25,7 @@ async fn lines_come_in_order_with_one_wake_up_a_batch() {
 }
 
 #[tokio::test]
-async fn nothing_and_empty_lines_add_nothing_and_send_nothing() {
+async fn empty_input_adds_no_jobs_and_sends_no_wake_up() {
     let db = migrated().await;
     let ears = Ears::on(db.conninfo(), &["pgwake_work"]).await;
     for input in ["", "\n\n  \n"] {
@@ -36,7 +36,7 @@ async fn nothing_and_empty_lines_add_nothing_and_send_nothing() {
 }
 
 #[tokio::test]
-async fn a_line_that_is_not_json_is_named_with_what_was_added_before() {
+async fn invalid_json_reports_its_line_and_the_jobs_already_added() {
     let db = migrated().await;
     let mut lines: String = (0..1500).map(|_| "1\n").collect();
     lines += "{oops\n2\n";
@@ -47,7 +47,7 @@ async fn a_line_that_is_not_json_is_named_with_what_was_added_before() {
 }
 
 #[tokio::test]
-async fn what_the_server_refuses_names_the_lines_of_the_batch_and_adds_none_of_them() {
+async fn a_rejected_batch_reports_its_lines_and_adds_none_of_them() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, "alter table pgwake.jobs add constraint no_13 check (payload <> '1013')").await;

@@ -1,4 +1,4 @@
-//! Ending a claim: done, failed, renewed, given back; and what a late holder can change: nothing.
+//! Finishing, failing, renewing and giving back jobs. A worker that has lost its lease can't change anything.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ fn giveback(job: &Job, started: bool) -> Giveback {
     Giveback { id: job.id.clone(), token: job.token.clone(), started }
 }
 
-/// Tries everything that a holder can do, and returns what was recorded.
+/// Tries every statement a worker can run on its job. Returns those that didn't report the lease as lost.
 async fn try_everything(session: &Session, queue: &Queue, job: &Job) -> Vec<&'static str> {
     let mut recorded = Vec::new();
     let one = [key(job)];
@@ -46,7 +46,7 @@ async fn try_everything(session: &Session, queue: &Queue, job: &Job) -> Vec<&'st
 }
 
 #[tokio::test]
-async fn a_late_holder_changes_nothing_once_the_lease_has_moved() {
+async fn a_worker_that_lost_its_lease_changes_nothing() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         for moved in
@@ -85,7 +85,7 @@ async fn a_late_holder_changes_nothing_once_the_lease_has_moved() {
 }
 
 #[tokio::test]
-async fn in_one_batch_the_lost_are_told_from_the_recorded() {
+async fn a_batch_reports_lost_and_recorded_jobs_separately() {
     for (db, session, queue) in every_builtin().await {
         let all = fill(&session, &queue, 3).await;
         let jobs = claim(&session, &queue, "w", 3, LONG).await;
@@ -104,7 +104,7 @@ async fn in_one_batch_the_lost_are_told_from_the_recorded() {
 }
 
 #[tokio::test]
-async fn done_clears_the_lease_and_dates_the_end() {
+async fn done_clears_the_lease_and_sets_the_finish_time() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         fill(&session, &queue, 1).await;
@@ -125,7 +125,7 @@ async fn done_clears_the_lease_and_dates_the_end() {
 }
 
 #[tokio::test]
-async fn an_expired_lease_can_be_finished_while_its_token_stands_but_not_renewed() {
+async fn an_expired_lease_with_a_valid_token_can_be_finished_but_not_renewed() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         fill(&session, &queue, 1).await;
@@ -139,7 +139,7 @@ async fn an_expired_lease_can_be_finished_while_its_token_stands_but_not_renewed
 }
 
 #[tokio::test]
-async fn renewing_moves_the_expiry_by_the_servers_clock_and_nothing_else() {
+async fn renewing_changes_only_the_expiry_using_the_server_clock() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         fill(&session, &queue, 1).await;
@@ -220,7 +220,7 @@ async fn an_error_text_is_cleaned_and_cut_before_it_is_stored() {
 }
 
 #[tokio::test]
-async fn giving_back_refunds_an_attempt_that_never_began_and_only_that() {
+async fn giving_back_refunds_the_attempt_only_if_the_job_never_started() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     let all = fill(&session, &queue, 2).await;
@@ -238,7 +238,7 @@ async fn giving_back_refunds_an_attempt_that_never_began_and_only_that() {
 }
 
 #[tokio::test]
-async fn where_the_attempt_is_the_fence_it_is_never_refunded() {
+async fn an_attempt_is_never_refunded_when_it_serves_as_the_token() {
     let (_db, session, queue) = every_builtin().await.remove(2);
     fill(&session, &queue, 1).await;
     let first = claim_one(&session, &queue, "w", LONG).await;
@@ -254,7 +254,7 @@ async fn outbox_attempts_count_recorded_failures_only() {
     let client = db.connect().await;
     fill(&session, &queue, 1).await;
     let attempts = "select attempts from pgwake.outbox";
-    // more crashes than it has attempts
+    // Crash more often than the message has attempts.
     for _ in 0..7 {
         let job = claim_one(&session, &queue, "crashes", OVER).await;
         assert_eq!(job.attempt, Some(1));
@@ -270,7 +270,7 @@ async fn outbox_attempts_count_recorded_failures_only() {
 }
 
 #[tokio::test]
-async fn a_crash_between_publishing_and_sent_publishes_again_and_the_consumer_applies_it_once() {
+async fn a_crash_before_sent_publishes_twice_and_the_consumer_applies_it_once() {
     let (db, session, queue) = with_queue("outbox").await;
     let client = db.connect().await;
     run(
@@ -295,7 +295,7 @@ async fn a_crash_between_publishing_and_sent_publishes_again_and_the_consumer_ap
     };
 
     let first = claim_one(&session, &queue, "crashes", OVER).await;
-    publish(&first).await; // and it dies here, before SENT
+    publish(&first).await; // The worker crashes here, before it marks the message SENT.
     let second = claim_one(&session, &queue, "lives", LONG).await;
     assert_eq!((ids(std::slice::from_ref(&second)), second.was_expired), (vec![first.id.as_str()], true));
     publish(&second).await;
@@ -304,13 +304,13 @@ async fn a_crash_between_publishing_and_sent_publishes_again_and_the_consumer_ap
     assert_eq!(number(&client, "select count(*) from delivered").await, 2, "at least once");
     assert_eq!(number(&client, "select count(*) from applied").await, 1, "applied once");
     assert_eq!(ask(&client, "select status || attempts from pgwake.outbox").await.unwrap(), "SENT0");
-    // the first one was only slow: it comes back, and changes nothing
+    // If the first worker was only slow and comes back, it changes nothing.
     assert_eq!(queue.done(&session, &[key(&first)]).await.unwrap().lost, [first.id]);
 }
 
-/// The write lock is taken and never waited for: a locked row is neither changed nor called lost.
+/// These statements don't wait for row locks. A locked row stays unchanged and isn't reported as lost.
 #[tokio::test]
-async fn a_row_that_another_session_holds_locked_is_busy_and_the_rest_is_recorded() {
+async fn a_locked_row_is_reported_busy_and_the_rest_is_recorded() {
     for (db, session, queue) in every_builtin().await {
         let all = fill(&session, &queue, 2).await;
         let jobs = claim(&session, &queue, "w", 2, LONG).await;
@@ -331,7 +331,7 @@ async fn a_row_that_another_session_holds_locked_is_busy_and_the_rest_is_recorde
 }
 
 #[tokio::test]
-async fn the_same_job_twice_in_a_batch_is_recorded_once_and_only_by_its_own_token() {
+async fn a_job_repeated_in_a_batch_is_recorded_once_under_its_current_token() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         fill(&session, &queue, 2).await;
@@ -351,7 +351,7 @@ async fn the_same_job_twice_in_a_batch_is_recorded_once_and_only_by_its_own_toke
 }
 
 #[tokio::test]
-async fn without_history_a_done_job_is_gone_and_a_lost_one_stays() {
+async fn remove_done_deletes_a_job_unless_its_lease_was_lost() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         fill(&session, &queue, 2).await;
@@ -365,12 +365,12 @@ async fn without_history_a_done_job_is_gone_and_a_lost_one_stays() {
 }
 
 #[tokio::test]
-async fn where_prepared_statements_do_not_stay_as_behind_a_pooler_everything_works_all_the_same() {
+async fn jobs_finish_even_if_a_pooler_drops_prepared_statements() {
     let (_db, session, queue) = with_queue("jobs").await;
     fill(&session, &queue, 4).await;
     for n in 0..4 {
         let job = claim_one(&session, &queue, "w", LONG).await;
-        // What a transaction pooler does by giving another server session.
+        // Simulate a transaction pooler that switches to another server session.
         session.batch("deallocate all", LONG).await.unwrap();
         let done = queue.done(&session, &[key(&job)]).await.unwrap();
         assert_eq!(done.recorded, [job.id], "{n}");

@@ -1,4 +1,5 @@
-//! Retry, give up and run now: exactly what the person saw, audited, woken, and never a job that a worker has.
+//! Retry, give up and run now. An action applies only if the job hasn't changed since it was shown, and never to a
+//! running job. It's audited, and it wakes workers if the job becomes due.
 
 use crate::support;
 use crate::support::Db;
@@ -24,7 +25,7 @@ async fn state(session: &Session, queue: &Queue, id: &str) -> JobState {
     facts.row.state.expect("a state")
 }
 
-/// A job that has failed for good, at its last attempt.
+/// Adds a job and fails its last attempt.
 async fn failed(session: &Session, queue: &Queue, client: &Client) -> String {
     let id = fill(session, queue, 1).await.remove(0);
     let p = queue.profile();
@@ -44,14 +45,14 @@ async fn failed(session: &Session, queue: &Queue, client: &Client) -> String {
     id
 }
 
-/// A job that is due in an hour.
+/// Adds a job that is due in an hour.
 async fn scheduled(session: &Session, queue: &Queue) -> String {
     let at = Some(Utc::now() + chrono::Duration::hours(1));
     let job = NewJob { job_type: "mail".into(), payload: "{}".into(), run_at: at, ..NewJob::default() };
     queue.enqueue(session, &[job]).await.unwrap().remove(0)
 }
 
-/// A job that the action takes.
+/// Adds a job in a state that `action` applies to.
 async fn a_job_for(action: JobAction, session: &Session, queue: &Queue, client: &Client) -> String {
     match action {
         JobAction::Release => unreachable!(),
@@ -70,7 +71,7 @@ async fn ears(db: &Db, queue: &Queue) -> Ears {
 }
 
 #[tokio::test]
-async fn a_failed_job_is_retried_with_room_for_one_more_attempt_and_keeps_its_error() {
+async fn retry_allows_one_more_attempt_and_keeps_the_error() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         let id = failed(&session, &queue, &client).await;
@@ -103,7 +104,7 @@ async fn a_failed_job_is_retried_with_room_for_one_more_attempt_and_keeps_its_er
         );
         assert_eq!(ask(&client, noted).await.unwrap(), expected);
 
-        // it runs once more, and a failure is the last again
+        // The job gets exactly one more attempt.
         let job = claim_one(&session, &queue, "w", LONG).await;
         assert_eq!(job.id, id);
         let (id, token) = key(&job);
@@ -113,12 +114,12 @@ async fn a_failed_job_is_retried_with_room_for_one_more_attempt_and_keeps_its_er
 }
 
 #[tokio::test]
-async fn a_waiting_job_is_given_up_with_a_reason_that_names_the_operator_and_nobody_is_woken() {
+async fn give_up_records_the_operator_and_reason_and_sends_no_wake_up() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         let ready = fill(&session, &queue, 1).await.remove(0);
         let later = scheduled(&session, &queue).await;
-        // one that has failed before keeps the end of that story
+        // A job that has failed before keeps its last error after the reason.
         let job = claim_one(&session, &queue, "w", LONG).await;
         let (id, token) = key(&job);
         let failure = Failure { id, token, error: "smtp is down".into(), delay: LONG };
@@ -148,7 +149,7 @@ async fn a_waiting_job_is_given_up_with_a_reason_that_names_the_operator_and_nob
 }
 
 #[tokio::test]
-async fn a_scheduled_job_is_due_now_and_a_worker_is_woken_for_it() {
+async fn run_now_makes_a_scheduled_job_due_and_sends_a_wake_up() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         let id = scheduled(&session, &queue).await;
@@ -166,9 +167,10 @@ async fn a_scheduled_job_is_due_now_and_a_worker_is_woken_for_it() {
     }
 }
 
-/// Each of what was seen, changed by somebody else meanwhile: nothing is done, nothing noted, nobody woken.
+/// Changes one column at a time, or deletes the job, after it was shown. The action must then change nothing,
+/// write no audit row and send no wake-up.
 #[tokio::test]
-async fn what_moved_on_meanwhile_is_left_alone_and_told() {
+async fn an_action_skips_a_job_that_changed_since_it_was_shown() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         let ears = ears(&db, &queue).await;
@@ -184,7 +186,7 @@ async fn what_moved_on_meanwhile_is_left_alone_and_told() {
                 format!("delete from {relation}"),
             ];
             if queue.name() == "outbox" {
-                // where it is empty the order is by creation: that is what was seen
+                // `next_attempt_at` can be null. The due time that was shown is then `created_at`.
                 changes[0] = format!(
                     "update {relation} set {run_at} = coalesce({run_at}, created_at) + interval '1 microsecond'"
                 );
@@ -215,14 +217,14 @@ async fn what_moved_on_meanwhile_is_left_alone_and_told() {
 }
 
 #[tokio::test]
-async fn a_job_that_a_worker_claims_between_look_and_action_is_its_own() {
+async fn an_action_skips_a_job_claimed_since_it_was_shown() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         for action in ACTIONS {
             let id = a_job_for(action, &session, &queue, &client).await;
             let seen = shown(&session, &queue, &id).await;
             if action != JobAction::GiveUp {
-                // somebody else did the same a moment earlier
+                // Someone else runs the same action first, which makes the job claimable.
                 assert!(act(&session, &queue, action, &seen).await);
             }
             let job = claim_one(&session, &queue, "w", LONG).await;
@@ -234,7 +236,7 @@ async fn a_job_that_a_worker_claims_between_look_and_action_is_its_own() {
     }
 }
 
-/// No id that was given is enough: each action begins in its own state only.
+/// A matching id isn't enough. The job must also be in a state that the action applies to.
 #[tokio::test]
 async fn an_action_does_nothing_to_a_job_in_another_state() {
     for (db, session, queue) in every_builtin().await {
@@ -279,7 +281,7 @@ async fn a_job_that_is_never_due_can_be_made_due() {
 }
 
 #[tokio::test]
-async fn a_row_that_another_session_holds_locked_is_not_waited_for() {
+async fn an_action_skips_a_locked_row_without_waiting() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     for action in ACTIONS {
@@ -295,9 +297,9 @@ async fn a_row_that_another_session_holds_locked_is_not_waited_for() {
     }
 }
 
-/// A table of the bare minimum: no attempts, no error, no end, no lease, no channel, no type.
+/// The table has only an id, a state and a due time, and its profile has no channel.
 #[tokio::test]
-async fn a_table_without_most_columns_is_acted_on_as_far_as_it_has_them() {
+async fn actions_work_on_a_table_with_only_the_required_columns() {
     let db = migrated().await;
     let client = db.connect().await;
     run(
@@ -348,7 +350,7 @@ async fn a_table_without_most_columns_is_acted_on_as_far_as_it_has_them() {
 }
 
 #[tokio::test]
-async fn what_a_profile_or_a_role_cannot_do_safely_is_not_offered_and_says_why() {
+async fn actions_the_profile_or_role_cannot_support_are_refused_with_a_reason() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, PLAIN).await;
@@ -396,7 +398,7 @@ async fn without_the_audit_table_an_action_still_works() {
 }
 
 #[tokio::test]
-async fn what_was_done_by_hand_is_append_only() {
+async fn the_actions_table_is_append_only() {
     let db = migrated().await;
     let client = db.connect().await;
     run(
@@ -415,7 +417,7 @@ async fn what_was_done_by_hand_is_append_only() {
     assert!(at <= Utc::now() + chrono::Duration::minutes(1));
 }
 
-/// `n` jobs of a type that have failed.
+/// Inserts `n` failed jobs of type `kind`.
 async fn many_failed(client: &Client, queue: &Queue, kind: &str, n: usize) {
     let p = queue.profile();
     let (column, failed) = (p.columns.job_type.as_ref().unwrap(), &p.states.failed);
@@ -432,7 +434,7 @@ async fn many_failed(client: &Client, queue: &Queue, kind: &str, n: usize) {
     .await;
 }
 
-/// The key of a type, as the lists tell it.
+/// The key that `by_type` reports for a job type.
 async fn key_of(session: &Session, queue: &Queue, kind: &str) -> String {
     let looked = queue.by_type(session, JobState::Failed, 10_000).await.unwrap();
     looked.types.into_iter().find(|t| t.job_type == kind).expect("the type").key
@@ -446,7 +448,7 @@ fn of_type(key: &str) -> JobMatch {
 async fn failed_jobs_of_one_type_are_retried_in_batches_of_100_with_one_wake_up_each() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
-        // the types lie between one another
+        // Interleave the two types.
         for (kind, n) in [("mail", 130), ("pdf", 40), ("mail", 120)] {
             many_failed(&client, &queue, kind, n).await;
         }
@@ -485,7 +487,7 @@ async fn failed_jobs_of_one_type_are_retried_in_batches_of_100_with_one_wake_up_
 }
 
 #[tokio::test]
-async fn a_bulk_retry_passes_over_rows_that_others_hold_locked() {
+async fn a_bulk_retry_skips_locked_rows() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     many_failed(&client, &queue, "mail", 250).await;

@@ -1,5 +1,5 @@
-//! Other libraries' tables, each from a fixture: found without options, counted exactly, and changed in the library's own
-//! terms, to exactly what was seen.
+//! Tables of other queue libraries, each loaded from a fixture. pgwake must find them without options and count their
+//! jobs exactly. Actions must use the library's own states, and skip jobs that changed since they were shown.
 
 use crate::support;
 use crate::support::Db;
@@ -12,39 +12,39 @@ use pgwake::queue::profile::{BUILTIN, Profile};
 use pgwake::queue::{Queue, open_all};
 use tokio_postgres::Client;
 
-/// What the fixture of a library holds, and what each hand leaves in the table.
+/// The contents of a library's fixture, and the expected result of each action.
 struct Kept {
-    /// The profile, and the queue's name unless it says more.
+    /// The name of the profile and of the fixture.
     library: &'static str,
     queue: &'static str,
     table: &'static str,
     /// The id of the n-th job.
     id: fn(u32) -> String,
-    /// The condition that finds the n-th job.
+    /// A SQL condition that selects the n-th job.
     at: fn(u32) -> String,
-    /// Ready, scheduled, running, expired, failed.
+    /// The numbers of ready, scheduled, running, expired and failed jobs.
     counts: [u64; 5],
     /// Ready jobs by type.
     types: &'static [(&'static str, u64)],
-    /// The holder of job 10.
+    /// The worker that runs job 10.
     holder: &'static str,
-    /// What the error of job 13 says.
+    /// Text that the error of job 13 must contain.
     error: Option<&'static str>,
-    /// Another claim of job 11, which is not over.
+    /// SQL that claims job 11 again, with a lease that hasn't expired.
     reclaim: &'static str,
-    /// Job 10, and job 11 when its lease is over again, after they were released.
+    /// SQL conditions that jobs 10 and 11 must meet after they are released.
     released: [&'static str; 2],
-    /// Ends the lease of job 11 again.
+    /// SQL that expires the new lease of job 11. Empty if the library has no expired leases.
     over: &'static str,
-    /// Job 13 after a retry, or why it cannot be done.
+    /// A SQL condition that job 13 must meet after a retry, or part of the refusal message.
     retried: Result<&'static str, &'static str>,
-    /// Job 2 after it was given up.
+    /// A SQL condition that job 2 must meet after it's given up, or part of the refusal message.
     given_up: Result<&'static str, &'static str>,
-    /// Job 7 after it was made due.
+    /// A SQL condition that job 7 must meet after it's made due, or part of the refusal message.
     made_due: Result<&'static str, &'static str>,
 }
 
-/// Whether the n-th row of a table is so, by its own words.
+/// Asserts that the row of the n-th job meets a SQL condition.
 async fn is(client: &Client, kept: &Kept, n: u32, condition: &str) {
     let sql = format!("select ({condition}) is true from {} t where {}", kept.table, (kept.at)(n));
     if ask(client, &sql).await.as_deref() != Some("true") {
@@ -59,7 +59,7 @@ async fn is_read(session: &Session, queue: &Queue, kept: &Kept) {
     assert_eq!([c.ready, c.scheduled, c.running, c.expired, c.failed], exact);
     assert_eq!(queue.missing_figures().all().collect::<Vec<_>>(), [], "a small table needs no index");
 
-    // the first of five became due 9 minutes ago, the first of four is due in an hour
+    // The oldest ready job became due 9 minutes ago. The next scheduled job is due in an hour.
     let oldest = queue.oldest_ready(session).await.unwrap().0.unwrap();
     assert!((530.0..600.0).contains(&oldest), "{oldest}");
     let next = queue.next_scheduled(session).await.unwrap().unwrap();
@@ -128,7 +128,7 @@ async fn is_released(client: &Client, session: &Session, queue: &Queue, kept: &K
     assert!(!act(session, queue, JobAction::Release, &first).await, "it isn't held any more");
     assert_eq!(ask(client, &row).await, before);
 
-    // the other one was claimed anew after it was seen
+    // Job 11 is claimed again after it was shown, so it must not be released.
     let other = shown(session, queue, &(kept.id)(11)).await;
     run(client, kept.reclaim).await;
     let all = format!("select string_agg(t::text, ' ' order by t::text) from {} t", kept.table);
@@ -200,7 +200,7 @@ fn by_uuid(n: u32) -> String {
 }
 
 #[tokio::test]
-async fn river_is_found_counted_and_changed_in_its_own_terms() {
+async fn river_jobs_are_found_counted_and_changed() {
     kept(Kept {
         library: "river",
         queue: "river",
@@ -227,7 +227,7 @@ async fn river_is_found_counted_and_changed_in_its_own_terms() {
 }
 
 #[tokio::test]
-async fn oban_is_found_counted_and_changed_in_its_own_terms() {
+async fn oban_jobs_are_found_counted_and_changed() {
     kept(Kept {
         library: "oban",
         queue: "oban",
@@ -254,7 +254,7 @@ async fn oban_is_found_counted_and_changed_in_its_own_terms() {
 }
 
 #[tokio::test]
-async fn good_job_is_found_counted_and_changed_in_its_own_terms() {
+async fn good_job_jobs_are_found_counted_and_changed() {
     let (db, session) = kept(Kept {
         library: "good-job",
         queue: "good-job",
@@ -280,7 +280,7 @@ async fn good_job_is_found_counted_and_changed_in_its_own_terms() {
     })
     .await;
 
-    // whoever works with an advisory lock holds it still: its job is not taken away
+    // A job isn't released while its worker still holds the advisory lock.
     let client = db.connect().await;
     let worker = db.connect().await;
     run(&client, "update good_jobs set performed_at = now() at time zone 'utc' - interval '1 hour' where id::text ~ '0[13]$'").await;
@@ -296,11 +296,11 @@ async fn good_job_is_found_counted_and_changed_in_its_own_terms() {
 }
 
 #[tokio::test]
-async fn solid_queue_is_found_counted_and_changed_in_its_own_terms() {
+async fn solid_queue_jobs_are_found_counted_and_changed() {
     kept(Kept {
         library: "solid-queue",
         queue: "solid-queue",
-        // which of the tables of states has a job
+        // Solid Queue has one table per state. `states` lists the ones that contain the job.
         table: "(select j.*, (select string_agg(s.of, ' ') from (
                     select 'ready' as of from solid_queue_ready_executions e where e.job_id = j.id union all
                     select 'scheduled' from solid_queue_scheduled_executions e where e.job_id = j.id union all
@@ -325,11 +325,11 @@ async fn solid_queue_is_found_counted_and_changed_in_its_own_terms() {
 }
 
 #[tokio::test]
-async fn underway_is_found_counted_and_changed_in_its_own_terms() {
+async fn underway_tasks_are_found_counted_and_changed() {
     let (db, session) = kept(Kept {
         library: "underway",
         queue: "underway",
-        // each with its last attempt
+        // Each task, along with its last attempt.
         table: "(select t.*, (select row(a.attempt_number, a.state) from underway.task_attempt a where a.task_id = t.id
                  order by a.attempt_number desc limit 1)::text as attempt from underway.task t)",
         id: |n| format!("{}/{}", if [4, 5, 10, 11].contains(&n) { "report" } else { "mail" }, uuid(n)),
@@ -342,7 +342,7 @@ async fn underway_is_found_counted_and_changed_in_its_own_terms() {
         over: "update underway.task set last_heartbeat_at = now() - interval '1 hour' where id::text like '%11'",
         released: [
             "state = 'pending' and completed_at is null and attempt = '(1,failed)'",
-            // it was the last that it had
+            // That was its last attempt.
             "state = 'failed' and completed_at > now() - interval '1 minute' and attempt = '(2,failed)'",
         ],
         retried: Err("retries tasks itself"),
@@ -351,7 +351,7 @@ async fn underway_is_found_counted_and_changed_in_its_own_terms() {
     })
     .await;
 
-    // in batches until none is left: what was released is not taken for expired again
+    // A task that was released must not count as expired again.
     let client = db.connect().await;
     run(&client, "update underway.task set state = 'in_progress', last_heartbeat_at = created_at where state = 'pending'").await;
     let queue = the_one(&session, "underway").await;
@@ -360,14 +360,14 @@ async fn underway_is_found_counted_and_changed_in_its_own_terms() {
 }
 
 #[tokio::test]
-async fn pgmq_is_found_counted_and_changed_in_its_own_terms() {
+async fn pgmq_messages_are_found_counted_and_changed() {
     kept(Kept {
         library: "pgmq",
         queue: "pgmq:orders",
         table: "pgmq.q_orders",
         id: number,
         at: |n| format!("t.msg_id = {n}"),
-        // a message whose timeout is over is ready: none is held beyond it
+        // A message becomes ready when its visibility timeout ends, so there are no expired leases.
         counts: [5, 4, 2, 0, 0],
         types: &[("orders", 5)],
         holder: "a reader",
@@ -383,7 +383,7 @@ async fn pgmq_is_found_counted_and_changed_in_its_own_terms() {
 }
 
 #[tokio::test]
-async fn que_holds_by_advisory_locks_which_end_with_their_session_and_by_nothing_else() {
+async fn que_leases_are_advisory_locks_that_end_only_with_their_session() {
     let db = database_of("que").await;
     let (client, worker) = (db.connect().await, db.connect().await);
     run(&worker, "select pg_advisory_lock(10), pg_advisory_lock(11)").await;
@@ -415,7 +415,7 @@ async fn que_holds_by_advisory_locks_which_end_with_their_session_and_by_nothing
     assert!(leases.iter().all(|l| l.expires.is_none()), "it has no other end: {leases:?}");
     is_changed(&client, &session, &queue, &kept).await;
 
-    // a lock of two numbers, or of another database, is of something else
+    // Advisory locks with two keys, or in another database, aren't Que's leases.
     let elsewhere = support::database().await.connect().await;
     run(&elsewhere, "select pg_advisory_lock(3)").await;
     run(&client, "select pg_advisory_lock(0, 4)").await;
@@ -433,12 +433,12 @@ async fn que_holds_by_advisory_locks_which_end_with_their_session_and_by_nothing
     assert!(freed.clone().all(|j| j.state == Some(JobState::Ready)) && freed.count() == 2, "{jobs:?}");
 }
 
-/// River's profile, to be changed.
+/// The TOML text of River's built-in profile.
 fn river() -> &'static str {
     BUILTIN.iter().find(|(name, _)| *name == "river").unwrap().1
 }
 
-/// The same with a channel for each queue.
+/// River's profile, changed to use one channel per queue.
 fn river_by_queue() -> Profile {
     let text = river();
     let channel = "channel = \"{schema}.river_insert\"";
@@ -449,7 +449,7 @@ fn river_by_queue() -> Profile {
 }
 
 #[tokio::test]
-async fn a_release_of_many_wakes_each_of_their_queues_once() {
+async fn a_bulk_release_wakes_each_affected_queue_once() {
     let db = database_of("river").await;
     let (client, session) = (db.connect().await, session(&db).await);
     run(
@@ -470,7 +470,7 @@ async fn a_release_of_many_wakes_each_of_their_queues_once() {
     assert_eq!(heard("public.river_insert"), 2, "one for each queue");
     assert_eq!(heard("river:default"), 0);
 
-    // where each queue has its own channel
+    // Repeat with one channel per queue.
     run(&client, "update river_job set state = 'running', attempted_at = now() - interval '2 hours', finalized_at = null where id in (10, 11)").await;
     let found = open_all(&session, &[river_by_queue()]).await.unwrap();
     let [queue] = &found[..] else { panic!("{}", found.len()) };
@@ -482,7 +482,7 @@ async fn a_release_of_many_wakes_each_of_their_queues_once() {
 }
 
 #[tokio::test]
-async fn a_wakeup_by_hand_is_sent_only_where_it_names_no_job() {
+async fn a_manual_wakeup_is_sent_only_if_its_payload_needs_no_job() {
     for (name, is_sent) in [("river", false), ("oban", false), ("solid-queue", false), ("pgmq", true)] {
         let db = database_of(name).await;
         let session = session(&db).await;
@@ -504,7 +504,7 @@ async fn a_wakeup_by_hand_is_sent_only_where_it_names_no_job() {
 }
 
 #[tokio::test]
-async fn queues_of_river_and_solid_queue_are_paused_where_their_workers_look() {
+async fn pausing_uses_the_pause_tables_of_river_and_solid_queue() {
     for (library, table) in
         [("river", "river_queue where paused_at is not null"), ("solid-queue", "solid_queue_pauses")]
     {

@@ -1,4 +1,4 @@
-//! The schema: creating it, what it makes impossible, and the functions of the producers.
+//! The schema: migrations, constraints, and the SQL functions for producers.
 
 use crate::support;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use pgwake::queue::{migrate, migrations};
 
 const CHECK: &str = "23514";
 
-/// The version that the newest migration brings.
+/// The schema version after the newest migration.
 const NEWEST: i64 = 14;
 
 const TABLES: &str = "select string_agg(c.relname, ' ' order by c.relname) from pg_class c
@@ -55,7 +55,7 @@ async fn two_migrations_at_the_same_moment_both_succeed() {
 async fn a_migration_that_fails_leaves_nothing_half_done() {
     let db = database().await;
     let client = db.connect().await;
-    // the third migration stumbles over this
+    // The third migration fails because this table already exists.
     run(&client, "create schema pgwake; create table pgwake.scratch ()").await;
     let session = session_for(&db, Purpose::Command).await;
     let refused = migrate(&session).await.unwrap_err();
@@ -78,7 +78,7 @@ async fn the_migrations_can_be_run_by_hand_in_the_simple_protocol() {
 }
 
 #[tokio::test]
-async fn a_job_has_a_whole_lease_if_and_only_if_it_is_running() {
+async fn a_job_has_a_complete_lease_if_and_only_if_it_is_running() {
     let db = migrated().await;
     let client = db.connect().await;
     let tables = [
@@ -114,7 +114,7 @@ async fn a_job_has_a_whole_lease_if_and_only_if_it_is_running() {
                     assert_eq!(refusal(&client, &insert).await, CHECK, "{insert}");
                 }
             }
-            // the date belongs to the state
+            // The finish time must be set in exactly the states that have one.
             let lease = if place == 1 { "'w', now(), gen_random_uuid()" } else { "null, null, null" };
             let wrong = format!(
                 "insert into pgwake.{table} ({kind}, status, locked_by, locked_until, lease_token, {date})
@@ -126,7 +126,7 @@ async fn a_job_has_a_whole_lease_if_and_only_if_it_is_running() {
         let unknown = format!("insert into pgwake.{table} ({kind}, status) values ('x', 'other')");
         assert_eq!(refusal(&client, &unknown).await, CHECK);
     }
-    // half-clearing a lease by hand is refused as well
+    // Clearing only part of a lease is rejected too.
     for half in ["locked_until = null", "lease_token = null"] {
         let update = format!("update pgwake.jobs set {half} where status = 'running'");
         assert_eq!(refusal(&client, &update).await, CHECK, "{half}");
@@ -238,7 +238,7 @@ async fn business_row_job_and_wake_up_commit_together_or_not_at_all() {
     assert_eq!(ask(&outside, counts).await.unwrap(), "0 0 0");
     assert_eq!(ears.take().await, [], "a rolled-back change wakes nobody");
 
-    // an error later in the transaction takes it all back, too
+    // An error later in the transaction also rolls everything back.
     assert_eq!(refusal(&client, &format!("begin; {both}; insert into orders values (1)")).await, "23505");
     run(&client, "rollback").await;
     assert_eq!(ask(&outside, counts).await.unwrap(), "0 0 0");
@@ -300,7 +300,7 @@ async fn arrays_that_differ_in_length_are_refused_and_nothing_is_added() {
     assert_eq!(number(&client, rows).await, 0);
 }
 
-/// Takes the schema back to the last release, on a server where somebody's function took the place of a built-in one.
+/// Reverts the schema to the last release, with a constraint that calls a user's function instead of the built-in one.
 const LAST_RELEASE: &str = "
     create function public.num_nonnulls(text, timestamptz, uuid) returns int language sql immutable
         as 'select pg_catalog.num_nonnulls($1, $2, $3)';
@@ -312,7 +312,7 @@ const LAST_RELEASE: &str = "
     drop function pgwake.complete_job, pgwake.complete_message cascade;
     delete from pgwake.schema_history where version > 6";
 
-/// Waits until the server builds an index and waits for an old snapshot.
+/// Waits until an index build is blocked by an old snapshot, and returns the pid of its session.
 async fn until_building(client: &tokio_postgres::Client) -> i64 {
     let pid = "select pid from pg_stat_progress_create_index where datname = current_database() and phase ~ 'waiting for old'";
     support::wait_until("an index is built", support::DEADLINE, async || ask(client, pid).await)
@@ -322,7 +322,7 @@ async fn until_building(client: &tokio_postgres::Client) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upgrade_locks_nobody_out_of_a_million_jobs_and_messages_for_two_seconds() {
+async fn upgrading_a_million_rows_blocks_producers_for_under_two_seconds() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, LAST_RELEASE).await;
@@ -332,7 +332,7 @@ async fn an_upgrade_locks_nobody_out_of_a_million_jobs_and_messages_for_two_seco
          insert into pgwake.outbox (topic) select 't' from generate_series(1, 1000000)",
     )
     .await;
-    // a report reads the table for longer than anybody may be locked out
+    // A long report holds its locks for 5 s, longer than producers may be blocked.
     let report = db.connect().await;
     run(&report, "begin; select from pgwake.jobs, pgwake.outbox limit 1").await;
     let producer = db.connect().await;
@@ -365,7 +365,7 @@ async fn an_upgrade_locks_nobody_out_of_a_million_jobs_and_messages_for_two_seco
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upgrade_that_was_interrupted_goes_on_and_leaves_no_invalid_index() {
+async fn an_interrupted_upgrade_resumes_and_leaves_no_invalid_index() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, LAST_RELEASE).await;
@@ -374,7 +374,7 @@ async fn an_upgrade_that_was_interrupted_goes_on_and_leaves_no_invalid_index() {
     let session = session_for(&db, Purpose::Command).await;
     let interrupted = tokio::spawn(async move { migrate(&session).await });
     let pid = until_building(&client).await;
-    // another one waits for its turn, and the build does not wait for it
+    // A second migration waits for its turn. It must not block the index build.
     let session = session_for(&db, Purpose::Command).await;
     let next = tokio::spawn(async move { migrate(&session).await });
     run(&client, &format!("select pg_terminate_backend({pid})")).await;
@@ -392,7 +392,7 @@ async fn an_upgrade_that_was_interrupted_goes_on_and_leaves_no_invalid_index() {
 }
 
 #[tokio::test]
-async fn workers_and_roles_of_the_last_release_go_on_with_the_new_schema_and_new_ones_with_the_old() {
+async fn workers_and_roles_stay_compatible_across_a_schema_upgrade() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, LAST_RELEASE).await;
@@ -427,7 +427,7 @@ async fn workers_and_roles_of_the_last_release_go_on_with_the_new_schema_and_new
 }
 
 #[tokio::test]
-async fn a_role_that_owns_the_schema_needs_no_right_to_create_others() {
+async fn the_schema_owner_can_migrate_without_the_right_to_create_schemas() {
     let db = database().await;
     let owner = format!("owner_{}", db.name);
     let client = db.connect().await;
@@ -439,7 +439,7 @@ async fn a_role_that_owns_the_schema_needs_no_right_to_create_others() {
 }
 
 #[tokio::test]
-async fn a_queue_gets_no_name_that_would_break_its_functions() {
+async fn create_queue_rejects_names_that_would_break_its_functions() {
     let db = migrated().await;
     let client = db.connect().await;
     for name in ["order", "left", "claim", "finish_many", "jobs"] {

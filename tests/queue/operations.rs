@@ -1,4 +1,4 @@
-//! Operations as a person runs them: the preview, exactly that, and what came of it.
+//! Operations from start to finish: the preview, running exactly what it showed, and the reported result.
 
 use std::sync::{Arc, Mutex};
 
@@ -33,12 +33,12 @@ fn all() -> Which {
 }
 
 #[tokio::test]
-async fn one_bad_row_is_named_and_never_stops_the_rest() {
+async fn a_row_that_fails_is_reported_and_does_not_stop_the_rest() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     fill(&session, &queue, 250).await;
     claim(&session, &queue, "dead", 250, OVER).await;
-    // job 300 is ready already, and of its type only one may be
+    // A unique index allows only one ready job of this type. That's job 300, so jobs 7 and 133 can't be released.
     run(
         &client,
         "insert into pgwake.jobs (id, job_type) overriding system value values (300, 'only one');
@@ -67,7 +67,7 @@ async fn one_bad_row_is_named_and_never_stops_the_rest() {
 }
 
 #[tokio::test]
-async fn what_workers_took_meanwhile_is_left_alone_and_said() {
+async fn jobs_claimed_since_the_preview_are_skipped_and_reported() {
     let (db, session, queue) = with_queue("jobs").await;
     fill(&session, &queue, 12).await;
     claim(&session, &queue, "dead", 12, OVER).await;
@@ -83,7 +83,7 @@ async fn what_workers_took_meanwhile_is_left_alone_and_said() {
 }
 
 #[tokio::test]
-async fn a_job_that_is_locked_gone_or_finished_is_said_to_be_so() {
+async fn the_result_says_whether_a_job_was_locked_finished_or_deleted() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     let id = fill(&session, &queue, 1).await.remove(0);
@@ -111,7 +111,7 @@ async fn a_job_that_is_locked_gone_or_finished_is_said_to_be_so() {
 }
 
 #[tokio::test]
-async fn all_leases_of_a_dead_worker_are_released_in_one_step_and_nobody_elses() {
+async fn releasing_by_worker_releases_all_its_leases_and_no_others() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     fill(&session, &queue, 9).await;
@@ -140,7 +140,7 @@ const FULL: &str = "create sequence commits;
       deferrable initially deferred for each row execute function full_queue()";
 
 #[tokio::test]
-async fn a_full_notification_queue_stops_no_operation() {
+async fn an_operation_succeeds_despite_a_full_notification_queue() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     fill(&session, &queue, 3).await;

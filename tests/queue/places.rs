@@ -1,4 +1,4 @@
-//! An outbox is claimed in the order in which its messages have waited, and an expired message keeps its place.
+//! Outbox messages are claimed longest-waiting first. A message whose lease expired keeps its place in that order.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use pgwake::queue::profile::Profile;
 use pgwake::queue::{ClaimRequest, JobFilter, Mark, Queue, create_queue, migrate, read_table_shape};
 use tokio_postgres::Client;
 
-/// Seconds since the message was created, since its next attempt was due, and since its lease ended.
+/// Test messages. The numbers are seconds since creation, since the next attempt was due, and since the lease expired.
 const MESSAGES: &str = "
     truncate {table};
     insert into {table} (topic, created_at, next_attempt_at)
@@ -79,7 +79,7 @@ async fn workers_claim_the_message_that_has_waited_longest() {
 }
 
 #[tokio::test]
-async fn the_functions_claim_the_message_that_has_waited_longest() {
+async fn the_sql_functions_claim_the_message_that_has_waited_longest() {
     let (db, _, _) = every_outbox().await;
     let client = db.connect().await;
     for (table, function) in [("outbox", "claim_messages"), ("events", "claim_messages_events")] {
@@ -113,7 +113,7 @@ async fn a_message_that_runs_without_a_lease_can_be_claimed() {
 
 /// Most claims start where the last one ended.
 #[tokio::test]
-async fn an_expired_message_is_found_from_the_mark_although_its_place_is_before_it() {
+async fn an_expired_message_is_found_even_if_it_sorts_before_the_mark() {
     let (db, session, queues) = every_outbox().await;
     let client = db.connect().await;
     for queue in &queues {
@@ -124,7 +124,7 @@ async fn an_expired_message_is_found_from_the_mark_although_its_place_is_before_
 }
 
 #[tokio::test]
-async fn queues_of_your_own_get_new_indexes_and_triggers_also_after_an_interruption() {
+async fn custom_queues_get_new_indexes_and_triggers_even_after_an_interruption() {
     let (db, _, _) = every_outbox().await;
     let client = db.connect().await;
     let parts = "select replace(string_agg(c.relname, ' ' order by c.relname) || min(pg_get_triggerdef(t.oid)), 'events', 'outbox')
@@ -142,7 +142,7 @@ async fn queues_of_your_own_get_new_indexes_and_triggers_also_after_an_interrupt
          delete from pgwake.schema_history where version > 9",
     )
     .await;
-    // an interrupted build leaves an invalid index
+    // Leave an invalid index behind, as an interrupted build does.
     run(&client, "select pgwake.publish_events('same', 'k') from generate_series(1, 2)").await;
     let build = "create unique index concurrently events_place on pgwake.events (topic)";
     assert_eq!(refusal(&client, build).await, "23505");

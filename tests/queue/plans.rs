@@ -1,5 +1,5 @@
-//! Plans on a table of 100,000 rows: no statement of the queue reads it from end to end, and the due
-//! order comes from the index, not from a sort.
+//! Query plans on a table of 100,000 rows. No statement may scan the whole table, and jobs must come in due
+//! order from an index, without a sort.
 
 use crate::support::queue::{number, run, with_queue};
 use pgwake::postgres::{Arg, Session};
@@ -25,13 +25,13 @@ fn statement(queue: &Queue, name: &str) -> String {
     all.iter().find(|(n, _)| *n == name).unwrap_or_else(|| panic!("no statement {name}")).1.to_owned()
 }
 
-/// The same for a statement whose plan the session keeps.
+/// The plan of one of the queue's statements, when the session runs it as a prepared statement.
 async fn kept(session: &Session, queue: &Queue, name: &str, args: &[Arg<'_>]) -> String {
     let sql = statement(queue, name);
     session.explain_prepared(&sql, args).await.unwrap_or_else(|e| panic!("{name}: {e}\n{sql}"))
 }
 
-/// 100,000 jobs in every state. With `stale`, the statistics are those of the empty table.
+/// Inserts 100,000 jobs, spread over all states. With `stale`, the statistics still describe the empty table.
 async fn fill(client: &Client, table: &str, stale: bool) {
     let (kind, states, ready, running, done_at) = match table {
         "jobs" => ("job_type", "'done', 'failed'", "'ready'", "'running'", "finished_at"),
@@ -63,7 +63,7 @@ async fn fill(client: &Client, table: &str, stale: bool) {
     assert_eq!(number(client, &format!("select count(*) from pgwake.{table}")).await, 100_000);
 }
 
-/// Reads the table by an index, and sorts none of it.
+/// Asserts that the plan uses an index, with no sequential scan and no sort.
 fn assert_by_index(what: &str, plan: &str, table: &str) {
     assert!(plan.contains(&format!("using {table}_")), "{what}: by an index\n{plan}");
     assert!(!plan.contains(&format!("Seq Scan on {table}")), "{what}: no Seq Scan\n{plan}");
@@ -85,7 +85,7 @@ async fn check(table: &str, stale: bool) {
         let earliest = [&[Arg::Float(mark)], &which[..]].concat();
         for (name, args) in [("claim", &claim), ("earliest", &earliest)] {
             let text = kept(&session, &queue, name, args).await;
-            // the first waiting jobs and the expired ones are few enough to be sorted
+            // A sort is fine here, because it covers only the first few waiting and expired jobs.
             for index in ["place", "leased"] {
                 assert!(text.contains(&format!("using {table}_{index}")), "{name}\n{text}");
             }
@@ -98,7 +98,8 @@ async fn check(table: &str, stale: bool) {
         assert_by_index(&what(name), &text, table);
         assert!(text.contains(&format!("using {table}_place")), "{name}\n{text}");
     }
-    // The sampler plans them once for all marks. Behind an old snapshot, the index may have a million dead entries before the mark.
+    // The sampler uses one plan for all marks, so the mark must be an index condition. Behind an old snapshot,
+    // the index may have a million dead entries before the mark.
     let (limit, mark) = (Arg::Int(1000), Arg::Float(recent));
     for (name, args) in [
         ("oldest_ready", &[mark][..]),
@@ -112,7 +113,7 @@ async fn check(table: &str, stale: bool) {
         assert!(!marks.is_empty() && is_bound, "{}\n{text}", what(name));
     }
     let text = plan(&client, &queue, "leases", &[(&1000_i64, Type::INT8), head.clone()]).await;
-    // With statistics of the empty table the planner may sort the held rows; it never reads the others.
+    // With stale statistics the planner may sort the leased rows, but it never reads the other rows.
     assert!(text.contains(&format!(" {table}_leased")), "{text}");
     assert!(!text.contains("Seq Scan") && (stale || !text.contains("Sort")), "{}\n{text}", what("leases"));
     let text = plan(&client, &queue, "counts", &[(&10_001_i64, Type::INT8), head.clone(), head]).await;
@@ -139,7 +140,7 @@ async fn check(table: &str, stale: bool) {
         let text = plan(&client, &queue, name, &params).await;
         assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
     }
-    // what a person changes comes by its place in the table
+    // Manual actions find their rows by ctid.
     let change: &[(&(dyn ToSql + Sync), Type)] = &[
         (&&["(0,1)", "(0,2)"][..], Type::TEXT_ARRAY),
         (&&["1 1"][..], Type::TEXT_ARRAY),
@@ -156,7 +157,7 @@ async fn check(table: &str, stale: bool) {
         assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
     }
 
-    // what is fenced by id and token comes by the primary key, for one job and for a whole batch
+    // Statements that match id and token use the primary key, whatever the batch size.
     for n in [1, 10, 100] {
         let ids: Vec<String> = (1..=n).map(|i| (i * 10 - 2).to_string()).collect();
         let tokens: Vec<String> =
@@ -184,7 +185,7 @@ async fn check(table: &str, stale: bool) {
             assert!(!others.iter().any(|index| text.contains(index)), "{name} of {n}\n{text}");
         }
     }
-    // a page of the table by its primary key, and of the page what is to be deleted by its place
+    // Pruning reads a page of rows by primary key, then deletes the old ones by ctid.
     for (name, after) in [("prune", None), ("prune_after", Some(Arg::Text("5000")))] {
         let args: Vec<_> = [Arg::Int(1000), Arg::Float(60.0)].into_iter().chain(after).collect();
         let text = kept(&session, &queue, name, &args).await;
@@ -219,7 +220,7 @@ async fn the_outbox_is_read_by_its_indexes_on_stale_statistics() {
 }
 
 #[tokio::test]
-async fn a_statement_that_fails_leaves_nothing_prepared_and_one_that_works_is_prepared_once() {
+async fn a_statement_is_prepared_once_and_not_kept_if_it_fails() {
     let (_db, session, _queue) = with_queue("jobs").await;
     let prepared = async || {
         let rows = session.query("select count(*) from pg_prepared_statements", &[]).await.unwrap();

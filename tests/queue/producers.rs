@@ -1,4 +1,4 @@
-//! The cheap producer: when it sends a wake-up, when it does not, and that nothing is lost either way.
+//! Debounced producers: when they send a wake-up, when they skip it, and that no job gets lost either way.
 
 use crate::support;
 use std::time::Duration;
@@ -12,14 +12,14 @@ use pgwake::postgres::Purpose;
 use pgwake::queue::create_queue;
 use tokio_postgres::Client;
 
-/// The two queues: sequence, table, channel, call.
+/// For each built-in queue: the sequence with the time of the last wake-up, the table, the channel, and the call.
 const QUEUES: [[&str; 4]; 2] = [
     ["pgwake.jobs_woken", "pgwake.jobs", "pgwake_work", "select pgwake.enqueue_debounced('t')"],
     ["pgwake.outbox_woken", "pgwake.outbox", "pgwake_outbox", "select pgwake.publish_debounced('t', 'k')"],
 ];
 
 #[tokio::test]
-async fn a_queue_of_your_own_wakes_only_its_own_workers() {
+async fn a_custom_queue_wakes_only_its_own_workers() {
     let db = migrated().await;
     let session = session_for(&db, Purpose::Command).await;
     create_queue(&session, "billing", false).await.unwrap();
@@ -39,7 +39,7 @@ async fn heard(ears: &Ears) -> usize {
     heard.len()
 }
 
-/// Runs `sql` right after a wake-up was sent, and again if that took so long that it is an old one by then.
+/// Runs `sql` within 100 ms of a simulated wake-up, retrying if it was too slow. Returns how many wake-ups it sent.
 async fn within_the_debounce(client: &Client, ears: &Ears, sequence: &str, sql: &str) -> usize {
     wait_until("within the debounce", DEADLINE, async || {
         run(client, &format!("select setval('{sequence}', {NOW_MS})")).await;
@@ -61,7 +61,7 @@ async fn ears(db: &Db) -> Ears {
 }
 
 #[tokio::test]
-async fn an_empty_queue_is_woken_however_young_the_last_wake_up_is() {
+async fn an_empty_queue_is_woken_even_right_after_the_last_wake_up() {
     let db = migrated().await;
     let (client, ears) = (db.connect().await, ears(&db).await);
     for [sequence, table, _, call] in QUEUES {
@@ -70,7 +70,7 @@ async fn an_empty_queue_is_woken_however_young_the_last_wake_up_is() {
             assert_eq!(within_the_debounce(&client, &ears, sequence, call).await, 1, "{call}");
             let woken = number(&client, &format!("select {NOW_MS} - last_value from {sequence}")).await;
             assert!((0..30_000).contains(&woken), "the time of the wake-up is kept: {woken} ms ago");
-            // what is being worked on is nobody's reason to look again
+            // Running jobs don't count as waiting work, so a wake-up is still sent.
             let held = "locked_by = 'w', locked_until = now() + '1 h', lease_token = gen_random_uuid()";
             let running = if table == "pgwake.jobs" { "running" } else { "PROCESSING" };
             run(&client, &format!("update {table} set status = '{running}', {held}")).await;
@@ -80,7 +80,7 @@ async fn an_empty_queue_is_woken_however_young_the_last_wake_up_is() {
 }
 
 #[tokio::test]
-async fn while_work_is_waiting_one_wake_up_within_the_debounce_is_enough() {
+async fn wake_ups_are_debounced_while_work_is_waiting() {
     let db = migrated().await;
     let (client, ears) = (db.connect().await, ears(&db).await);
     for [sequence, table, channel, call] in QUEUES {
@@ -92,7 +92,7 @@ async fn while_work_is_waiting_one_wake_up_within_the_debounce_is_enough() {
         long_ago(&client, sequence).await;
         run(&client, call).await;
         assert_eq!(heard(&ears).await, 1, "after the debounce: {call}");
-        // a clock that was set back
+        // Simulate a clock that was set back.
         run(&client, &format!("select setval('{sequence}', {NOW_MS} + 3600000)")).await;
         run(&client, call).await;
         assert_eq!(heard(&ears).await, 1, "the last one lies in the future: {call}");
@@ -118,7 +118,7 @@ async fn only_work_that_is_due_and_fresh_counts_as_waiting() {
 }
 
 #[tokio::test]
-async fn a_wake_up_names_the_due_time_if_all_its_jobs_have_the_same() {
+async fn a_wake_up_includes_the_due_time_if_all_its_jobs_share_it() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "select pgwake.create_queue('bills'), pgwake.create_queue('news', true)").await;
@@ -152,7 +152,7 @@ async fn a_wake_up_names_the_due_time_if_all_its_jobs_have_the_same() {
 }
 
 #[tokio::test]
-async fn a_transaction_sends_at_most_one_and_decides_at_its_end() {
+async fn a_transaction_sends_at_most_one_wake_up_and_decides_at_commit() {
     let db = migrated().await;
     let (client, other, ears) = (db.connect().await, db.connect().await, ears(&db).await);
     for [sequence, table, _, call] in QUEUES {
@@ -164,12 +164,12 @@ async fn a_transaction_sends_at_most_one_and_decides_at_its_end() {
         assert_eq!(heard(&ears).await, 1, "{call}");
         assert_eq!(number(&client, &format!("select count(*) from {table}")).await, 3);
 
-        // When its job was added others had just been announced; at its end that is long ago.
+        // The last wake-up is recent when the job is added, but old by the time of the commit.
         run(&client, &format!("begin; select setval('{sequence}', {NOW_MS}); {call}")).await;
         long_ago(&other, sequence).await;
         run(&client, "commit").await;
         assert_eq!(heard(&ears).await, 1, "{call}");
-        // Then others were waiting; at its end they are done, and the queue is empty but for its own.
+        // Other jobs are waiting when these are added, but gone by the time of the commit.
         run(&client, &format!("begin; {call}; {call}")).await;
         run(&other, &format!("delete from {table}")).await;
         let woken = within_the_debounce(&client, &ears, sequence, "commit").await;
@@ -178,7 +178,7 @@ async fn a_transaction_sends_at_most_one_and_decides_at_its_end() {
 }
 
 #[tokio::test]
-async fn what_is_rolled_back_asks_for_nothing_and_spoils_nothing() {
+async fn a_rollback_sends_no_wake_up_and_does_not_suppress_later_ones() {
     let db = migrated().await;
     let (client, ears) = (db.connect().await, ears(&db).await);
     for [sequence, _, _, call] in QUEUES {
@@ -189,11 +189,11 @@ async fn what_is_rolled_back_asks_for_nothing_and_spoils_nothing() {
         )
         .await;
         assert_eq!(heard(&ears).await, 0);
-        // the event and the mark that one was queued went together
+        // Rolling back to a savepoint undoes both the deferred trigger event and the flag that says it's queued.
         long_ago(&client, sequence).await;
         run(&client, &format!("begin; savepoint s; {call}; rollback to s; {call}; commit")).await;
         assert_eq!(heard(&ears).await, 1, "{call}");
-        // decided early, by request, and rolled back: the time stands, and the next one decides by the work
+        // SET CONSTRAINTS fires the trigger early, but the rollback still discards its wake-up.
         long_ago(&client, sequence).await;
         run(&client, &format!("begin; {call}; set constraints all immediate; rollback")).await;
         assert_eq!(heard(&ears).await, 0);
@@ -210,7 +210,7 @@ async fn what_is_rolled_back_asks_for_nothing_and_spoils_nothing() {
 }
 
 #[tokio::test]
-async fn under_an_older_snapshot_it_never_relies_on_what_it_sees() {
+async fn a_repeatable_read_transaction_always_sends_a_wake_up() {
     let db = migrated().await;
     let (client, other, ears) = (db.connect().await, db.connect().await, ears(&db).await);
     let [sequence, _, _, call] = QUEUES[0];
@@ -222,7 +222,7 @@ async fn under_an_older_snapshot_it_never_relies_on_what_it_sees() {
 }
 
 #[tokio::test]
-async fn arrays_come_in_order_with_one_wake_up_and_refuse_what_does_not_fit() {
+async fn array_forms_keep_order_send_one_wake_up_and_reject_unequal_lengths() {
     let db = migrated().await;
     let (client, ears) = (db.connect().await, ears(&db).await);
     let ids = "select pgwake.enqueue_many_debounced(array['a', 'b', 'c'], array['{}', null, '{\"n\": 3}']::jsonb[],
@@ -258,7 +258,7 @@ async fn arrays_come_in_order_with_one_wake_up_and_refuse_what_does_not_fit() {
 }
 
 #[tokio::test]
-async fn other_producers_are_not_touched_by_it() {
+async fn debouncing_does_not_affect_other_producers() {
     let db = migrated().await;
     let (client, ears) = (db.connect().await, ears(&db).await);
     let [sequence, _, _, call] = QUEUES[0];
@@ -276,7 +276,7 @@ async fn other_producers_are_not_touched_by_it() {
 }
 
 #[tokio::test]
-async fn a_producer_needs_no_more_rights_than_to_add_a_job() {
+async fn a_debounced_producer_needs_only_the_right_to_add_jobs() {
     let db = migrated().await;
     let admin = db.connect().await;
     let role = format!("producer_{}", db.name);
@@ -303,7 +303,7 @@ async fn a_producer_needs_no_more_rights_than_to_add_a_job() {
 }
 
 #[tokio::test]
-async fn every_job_of_many_producers_at_once_is_drained_with_far_fewer_wake_ups() {
+async fn concurrent_producers_send_fewer_wake_ups_than_jobs_and_every_job_runs() {
     const JOBS: usize = 400;
     let bench = Bench::new().await;
     let worker = config::WorkerSettings {
@@ -340,7 +340,7 @@ async fn a_job_whose_wake_up_was_skipped_is_found_by_the_fallback() {
     let effects = Effects::default();
     let running = bench.start(worker, effects.handler()).await;
     let ears = ears(&bench.db).await;
-    // what is waiting was never announced, and whoever relies on its wake-up waits with it
+    // The waiting job was inserted without a wake-up. A debounced job that skips its own has to wait with it.
     let [sequence, _, _, call] = QUEUES[0];
     let left = "select count(*) from pgwake.jobs where status <> 'done'";
     let found = "select coalesce(sum(found_fallback), 0) from pgwake.workers";
@@ -354,7 +354,7 @@ async fn a_job_whose_wake_up_was_skipped_is_found_by_the_fallback() {
         .await;
         bench.number(found).await
     };
-    // An earlier wake-up that is still waited out, or its drain, may find them instead: then once more.
+    // The scan for an earlier wake-up may find the jobs first. If so, try again.
     wait_until("both are found by the fallback, their wake-up skipped", DEADLINE, async || {
         let before = settled().await;
         bench.insert(1).await;
@@ -368,11 +368,11 @@ async fn a_job_whose_wake_up_was_skipped_is_found_by_the_fallback() {
 }
 
 #[tokio::test]
-async fn the_look_for_other_work_reads_one_row_whatever_the_statistics_say() {
+async fn the_check_for_waiting_work_reads_few_rows_despite_stale_statistics() {
     let db = migrated().await;
     let client = db.connect().await;
     for [sequence, table, _, call] in QUEUES {
-        // the planner believes it empty
+        // Make the planner believe that the table is empty.
         run(&client, &format!("analyze {table}")).await;
         let column = if table == "pgwake.jobs" { "job_type" } else { "topic" };
         run(&client, &format!("insert into {table} ({column}) select 't' from generate_series(1, 3000)"))

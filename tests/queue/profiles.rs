@@ -1,4 +1,4 @@
-//! Profiles: another table, other names, other types, and one line for each thing that can be missing.
+//! Profiles for tables with unusual names and column types, and the one-line errors for anything that's missing.
 
 use crate::support;
 use crate::support::notifications::Ears;
@@ -12,8 +12,7 @@ use pgwake::postgres::Session;
 use pgwake::queue::profile::{Profile, builtin};
 use pgwake::queue::{ClaimRequest, Failure, Giveback, JobFilter, Mark, NewJob, NextDue, Queue, QueueError};
 
-/// A table of somebody who likes names with a dot, a space and double quotes in them, with an enum for
-/// the states.
+/// A table whose names contain dots, spaces and double quotes. Its states are an enum.
 const ODD_TABLE: &str = r#"
 create schema "Ma.in ""S""";
 create type "Ma.in ""S"""."St ate" as enum ('To Do', 'It''s "on"', 'Done\ok', 'GivenUp');
@@ -60,7 +59,7 @@ failed = "GivenUp"
 
 fn odd_profile() -> Profile {
     let file = tempfile::NamedTempFile::new().unwrap();
-    // TOML has no escape in single quotes: those values stand in triple ones
+    // TOML can't escape a quote inside single quotes, so these values need triple quotes.
     let text = ODD_PROFILE
         .replace("'Wake \"Q\".it''s'", "'''Wake \"Q\".it's'''")
         .replace("'It''s \"on\"'", "'''It's \"on\"'''");
@@ -68,7 +67,7 @@ fn odd_profile() -> Profile {
     Profile::find(file.path().to_str().unwrap()).unwrap_or_else(|e| panic!("{e}"))
 }
 
-/// The whole life of jobs on one queue.
+/// Takes jobs on one queue through their whole life cycle.
 async fn live(db: &Db, session: &Session, queue: &Queue) {
     let p = queue.profile();
     let state = format!("select {} from {} t where {}::text = ", p.status(), p.relation(), p.id());
@@ -94,7 +93,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
     );
     assert!(queue.oldest_ready(session).await.unwrap().0.unwrap() >= 0.0);
 
-    // claim and done, fenced
+    // claim and finish, with a stale token and with the current one
     let late = claim_one(session, queue, "w", OVER).await;
     assert_eq!((late.id.as_str(), late.job_type.as_str(), late.attempt), (first.as_str(), "it's", Some(1)));
     assert_eq!(late.payload, r#"{"a": "b'\"\\"}"#);
@@ -135,7 +134,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
     assert_eq!(state_of(&moved.id).await, p.states.failed);
     assert_eq!(queue.counts(session, 9).await.unwrap().failed, Some((1, false)));
 
-    // give back, die on the last attempt, release in bulk
+    // give back, release in bulk, expire on the last attempt
     let next = lease_of(session, queue, rest.iter().find(|id| **id != moved.id).unwrap()).await;
     let back = Giveback { id: next.id.clone(), token: next.token.clone(), started: true };
     assert_eq!(queue.give_back(session, &[back]).await.unwrap().recorded, std::slice::from_ref(&next.id));
@@ -157,7 +156,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
     assert_eq!((claim.gave_up, claim.jobs.len()), (1, 3), "the dead one is not run again");
     assert_eq!(state_of(&next.id).await, p.states.failed);
 
-    // later
+    // schedule a job for later
     let at = Some(chrono::Utc::now() + chrono::Duration::hours(1));
     let later = NewJob { job_type: "x".into(), payload: "{}".into(), run_at: at, ..NewJob::default() };
     queue.enqueue(session, &[later]).await.unwrap();
@@ -169,7 +168,7 @@ fn until(p: &Profile) -> String {
     pgwake::text::quote_ident(p.columns.locked_until.as_ref().unwrap())
 }
 
-/// The same states, held in another type of column.
+/// Runs the life cycle on `ODD_TABLE` with these id and token types, after running the SQL in `change`.
 async fn odd(id: &str, token: &str, change: &str) {
     let db = database().await;
     let client = db.connect().await;
@@ -210,7 +209,7 @@ async fn a_domain_and_a_varchar_status_work() {
 }
 
 #[tokio::test]
-async fn a_jobs_table_without_a_token_column_lives_the_same_life() {
+async fn a_table_without_a_token_column_supports_the_whole_life_cycle() {
     let db = support::queue::migrated().await;
     run(&db.connect().await, PLAIN).await;
     let session = support::queue::session(&db).await;
@@ -219,12 +218,12 @@ async fn a_jobs_table_without_a_token_column_lives_the_same_life() {
 }
 
 #[tokio::test]
-async fn the_built_in_jobs_live_the_same_life() {
+async fn the_built_in_jobs_table_supports_the_whole_life_cycle() {
     let (db, session, queue) = support::queue::with_queue("jobs").await;
     live(&db, &session, &queue).await;
 }
 
-/// The one line of a queue that cannot be opened.
+/// Asserts that the queue can't be opened, and returns the one-line error.
 async fn refused(session: &Session, profile: Profile) -> String {
     let refused = Queue::open(session, profile).await.unwrap_err();
     assert!(matches!(refused, QueueError::Problem { .. }), "{refused}");
@@ -234,7 +233,7 @@ async fn refused(session: &Session, profile: Profile) -> String {
 }
 
 #[tokio::test]
-async fn what_is_missing_is_named_in_one_line_that_says_what_to_do() {
+async fn a_missing_schema_table_or_column_gets_a_one_line_error_with_advice() {
     let db = database().await;
     let session = support::queue::session(&db).await;
     let line = refused(&session, builtin("jobs").unwrap().unwrap()).await;
@@ -259,7 +258,7 @@ async fn what_is_missing_is_named_in_one_line_that_says_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_role_without_grants_is_told_which_to_ask_for_and_they_suffice() {
+async fn a_permission_error_suggests_grants_that_fix_it() {
     let db = support::queue::migrated().await;
     let admin = db.connect().await;
     let role = format!("Odd Role {}", db.name);
@@ -270,7 +269,7 @@ async fn a_role_without_grants_is_told_which_to_ask_for_and_they_suffice() {
     let line = refused(&session, profile()).await;
     assert!(line.contains(&format!("\"{role}\" may not read \"pgwake\".\"jobs\"")), "{line}");
 
-    // exactly what it says
+    // Run exactly the grants that the error suggests.
     let grants = line.split("ask for: ").nth(1).unwrap();
     run(&admin, grants).await;
     let queue = Queue::open(&session, profile()).await.unwrap();

@@ -1,4 +1,4 @@
-//! What the monitor reads: capped counts, ages by due time, leases made safe to show.
+//! The dashboard's reads: capped counts, ages measured from the due time, and leases with untrusted text escaped.
 
 use crate::support;
 use crate::support::queue::{
@@ -46,9 +46,9 @@ async fn a_count_is_exact_up_to_its_cap_and_says_when_there_are_more() {
     }
 }
 
-/// A time after the end of the lease would show every running job as expired.
+/// A running job must be listed with its lease expiry. The wrong time could make every running job look expired.
 #[tokio::test]
-async fn a_list_of_jobs_shows_until_when_running_ones_are_held() {
+async fn a_job_list_shows_the_lease_expiry_of_running_jobs() {
     for (_db, session, queue) in every_builtin().await {
         fill(&session, &queue, 1).await;
         let job = claim_one(&session, &queue, "w", LONG).await;
@@ -59,7 +59,7 @@ async fn a_list_of_jobs_shows_until_when_running_ones_are_held() {
 }
 
 #[tokio::test]
-async fn finished_jobs_show_how_long_their_type_waits_and_runs_even_behind_a_backlog() {
+async fn wait_and_run_times_by_type_are_reported_even_behind_a_backlog() {
     for (name, ended) in [("jobs", "finished_at"), ("outbox", "sent_at")] {
         let (db, session, queue) = with_queue(name).await;
         let client = db.connect().await;
@@ -69,7 +69,7 @@ async fn finished_jobs_show_how_long_their_type_waits_and_runs_even_behind_a_bac
         let started =
             format!("select count(*) from pgwake.{name} where started_at between created_at and {ended}");
         assert_eq!(number(&client, &started).await, 21);
-        // they waited for 1 to 21 s and ran twice as long
+        // The jobs waited 1 to 21 s and ran twice as long.
         let times = format!(
             "update pgwake.{name} set started_at = created_at + id * interval '1 second',
                                       {ended} = created_at + id * interval '3 seconds'"
@@ -108,11 +108,11 @@ async fn the_oldest_ready_job_is_measured_from_when_it_became_due() {
         assert!((3540.0..=3600.0).contains(&next), "{next}");
         assert_eq!(queue.counts(&session, 9).await.unwrap().ready, Some((1, false)));
         assert_eq!(queue.counts(&session, 9).await.unwrap().scheduled, Some((1, false)));
-        // held jobs are not waiting, however old they are
+        // A claimed job doesn't count as waiting, even if its lease has expired.
         claim_one(&session, &queue, "w", OVER).await;
         assert_eq!(queue.oldest_ready(&session).await.unwrap().0, None);
     }
-    // without a time of its own, a message is due at its creation
+    // A message without `next_attempt_at` is due from when it was created.
     let (db, session, queue) = with_queue("outbox").await;
     let insert = "insert into pgwake.outbox (topic, created_at) values ('x', now() - interval '100 s')";
     run(&db.connect().await, insert).await;
@@ -157,7 +157,7 @@ async fn an_infinite_time_never_breaks_a_figure() {
 }
 
 #[tokio::test]
-async fn leases_come_by_expiry_up_to_the_limit_and_bear_what_a_release_needs() {
+async fn leases_are_listed_by_expiry_up_to_the_limit_with_all_fields() {
     let (db, session, queue) = with_queue("jobs").await;
     fill(&session, &queue, 3).await;
     let long = claim_one(&session, &queue, "w1", 2 * LONG).await;
@@ -188,7 +188,7 @@ async fn leases_come_by_expiry_up_to_the_limit_and_bear_what_a_release_needs() {
 }
 
 #[tokio::test]
-async fn hostile_text_in_a_lease_comes_out_harmless() {
+async fn hostile_text_in_a_lease_is_escaped() {
     let (db, session, queue) = with_queue("jobs").await;
     run(
         &db.connect().await,
@@ -199,7 +199,7 @@ async fn hostile_text_in_a_lease_comes_out_harmless() {
     let lease = queue.leases(&session, 9).await.unwrap().remove(0);
     assert_eq!(lease.job_type, "mail␛]0;owned␇");
     assert_eq!(lease.holder, "w<U+009B>31m <U+202E>gnp");
-    // and it can be released as it was seen
+    // The lease can still be released.
     assert_eq!(release_expired(&session, &queue, None).await, 1);
 }
 
@@ -233,11 +233,11 @@ async fn every_figure_can_be_read_on_a_read_only_session() {
 }
 
 #[tokio::test]
-async fn queues_that_are_there_are_found_and_others_passed_over() {
+async fn open_all_finds_queues_and_skips_unrelated_tables() {
     let db = support::database().await;
     let session = support::queue::session(&db).await;
     assert!(open_all(&session, &[]).await.unwrap().is_empty());
-    // somebody else's table of that name
+    // An unrelated table that is also called `jobs`.
     run(&db.connect().await, "create table public.jobs (id int)").await;
     assert!(open_all(&session, &[]).await.unwrap().is_empty());
     let db = migrated().await;
@@ -248,7 +248,7 @@ async fn queues_that_are_there_are_found_and_others_passed_over() {
 }
 
 #[tokio::test]
-async fn a_scratch_mark_is_given_to_an_empty_queue_only_and_stays() {
+async fn only_an_empty_queue_can_be_marked_as_scratch_and_the_mark_persists() {
     let (db, session, queue) = with_queue("jobs").await;
     fill(&session, &queue, 1).await;
     let refused = mark_scratch(&session, &queue).await.unwrap_err().to_string();
@@ -264,7 +264,7 @@ async fn a_scratch_mark_is_given_to_an_empty_queue_only_and_stays() {
 }
 
 #[tokio::test]
-async fn a_worker_that_leaves_removes_its_own_rows_and_not_those_of_a_namesake() {
+async fn delete_worker_keeps_rows_of_other_workers_with_the_same_name() {
     let db = migrated().await;
     let session = session_for(&db, Purpose::Work).await;
     let client = db.connect().await;
@@ -278,7 +278,7 @@ async fn a_worker_that_leaves_removes_its_own_rows_and_not_those_of_a_namesake()
 }
 
 #[tokio::test]
-async fn an_odd_value_fails_the_statement_that_met_it_and_not_the_program() {
+async fn an_unexpected_null_fails_the_read_but_keeps_the_session() {
     let (db, session, _queue) = with_queue("jobs").await;
     let client = db.connect().await;
     run(

@@ -1,4 +1,5 @@
-//! Releasing by hand: exactly what the person saw, audited, woken, and never in anybody's way.
+//! Manual release of leases. A release applies only if the job hasn't changed since it was shown. It's audited,
+//! wakes workers, and never waits for a row lock.
 
 use crate::support;
 use std::time::Duration;
@@ -19,7 +20,7 @@ async fn ears(db: &Db, queue: &Queue) -> Ears {
 }
 
 #[tokio::test]
-async fn a_lease_as_it_was_seen_is_released_live_or_expired() {
+async fn an_unchanged_lease_is_released_whether_live_or_expired() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         let ears = ears(&db, &queue).await;
@@ -33,7 +34,7 @@ async fn a_lease_as_it_was_seen_is_released_live_or_expired() {
             assert!(act(&session, &queue, JobAction::Release, &seen).await);
             assert_eq!(ears.take().await.len(), 1, "one wake-up");
 
-            // a message keeps its place
+            // A released message keeps its original due time.
             let due =
                 if queue.name() == "outbox" { "coalesce(next_attempt_at, created_at)" } else { "run_at" };
             let ready = if queue.name() == "outbox" { "PENDING" } else { "ready" };
@@ -65,7 +66,7 @@ async fn a_lease_as_it_was_seen_is_released_live_or_expired() {
 }
 
 #[tokio::test]
-async fn a_lease_without_end_is_released_as_it_was_seen() {
+async fn a_lease_that_never_expires_can_be_released() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     fill(&session, &queue, 1).await;
@@ -78,9 +79,9 @@ async fn a_lease_without_end_is_released_as_it_was_seen() {
     assert_eq!(ask(&client, noted).await.unwrap(), "infinity|f");
 }
 
-/// Tables without this program's checks hold leases that nobody picks up: the very ones to release.
+/// Tables without pgwake's constraints can hold malformed leases that no worker picks up. Those need a manual release.
 #[tokio::test]
-async fn half_a_lease_or_one_beyond_every_calendar_is_shown_and_released() {
+async fn incomplete_and_far_future_leases_are_listed_and_released() {
     let (db, session, queue) = every_builtin().await.remove(2);
     let client = db.connect().await;
     run(
@@ -105,7 +106,7 @@ async fn half_a_lease_or_one_beyond_every_calendar_is_shown_and_released() {
 }
 
 #[tokio::test]
-async fn what_moved_on_meanwhile_is_left_alone_and_told() {
+async fn a_release_skips_a_job_that_changed_since_it_was_shown() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;
         let ears = ears(&db, &queue).await;
@@ -139,7 +140,7 @@ async fn what_moved_on_meanwhile_is_left_alone_and_told() {
 }
 
 #[tokio::test]
-async fn a_lease_that_another_session_holds_locked_is_not_waited_for() {
+async fn a_release_skips_a_locked_row_without_waiting() {
     let (db, session, queue) = with_queue("jobs").await;
     fill(&session, &queue, 1).await;
     let job = claim_one(&session, &queue, "w", OVER).await;
@@ -184,7 +185,7 @@ async fn expired_leases_are_released_in_batches_of_100_with_one_wake_up_each() {
 }
 
 #[tokio::test]
-async fn a_bulk_release_can_be_limited_to_one_holder() {
+async fn a_bulk_release_can_be_limited_to_one_worker() {
     let (_db, session, queue) = with_queue("jobs").await;
     fill(&session, &queue, 7).await;
     claim(&session, &queue, "o'ne", 7, OVER).await;
@@ -199,7 +200,7 @@ async fn a_bulk_release_can_be_limited_to_one_holder() {
 }
 
 #[tokio::test]
-async fn a_bulk_release_passes_over_rows_that_others_hold_locked() {
+async fn a_bulk_release_skips_locked_rows() {
     let (db, session, queue) = with_queue("jobs").await;
     let all = fill(&session, &queue, 3).await;
     claim(&session, &queue, "dead", 3, OVER).await;
@@ -235,7 +236,7 @@ async fn without_the_audit_table_a_release_still_works() {
 async fn releasing_finishing_renewing_and_claiming_at_once_never_deadlock() {
     let (db, main, queue) = with_queue("jobs").await;
     let client = db.connect().await;
-    // a deadlock would be found at once, and it would be an error below
+    // Detect deadlocks quickly. One would make a statement below fail.
     run(&client, &format!("alter database {} set deadlock_timeout = '10ms'", db.name)).await;
     run(&client, "alter table pgwake.jobs alter max_attempts set default 1000000").await;
     fill(&main, &queue, 60).await;
@@ -256,7 +257,7 @@ async fn releasing_finishing_renewing_and_claiming_at_once_never_deadlock() {
                         delay: Duration::ZERO,
                     })
                     .collect();
-                // the same claims renewed on one session and ended on another, at the same moment
+                // Renew the leases on one session while finishing the same jobs on another.
                 let renewing = queue.renew(&other, &claims, lease);
                 let (renewed, ended) = if round % 20 == 0 {
                     let (few, _) = claims.split_at(claims.len().min(1));

@@ -1,4 +1,4 @@
-//! Retention: what is deleted, what stays, and that nobody waits for it.
+//! Retention: which jobs are pruned and which are kept. Pruning must not block other sessions.
 
 use crate::support;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use pgwake::worker::{Setup, WorkerError};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// How the columns and states of the built-in tables are called.
+/// The column and state names of a built-in table.
 struct Names {
     table: &'static str,
     kind: &'static str,
@@ -24,7 +24,7 @@ struct Names {
     failed: &'static str,
     due: &'static str,
     done_at: &'static str,
-    /// Set when a job gives up.
+    /// The column that is set when a job fails for good.
     failed_at: Option<&'static str>,
     token: bool,
 }
@@ -60,7 +60,7 @@ fn names(profile: &str) -> Names {
     }
 }
 
-/// One row of every kind, created two hours ago unless it is young; ids 1 to 8.
+/// SQL that inserts jobs 1 to 8, covering every state. All but the last were created two hours ago.
 fn one_of_each(n: &Names) -> String {
     let Names { table, kind, ready, running, done, failed, due, done_at, .. } = n;
     let (token, tokens) = if n.token { (", lease_token", ", gen_random_uuid()") } else { ("", "") };
@@ -100,7 +100,7 @@ async fn only_jobs_that_were_done_long_enough_ago_are_deleted() {
     }
 }
 
-/// Old done jobs with ids from 1, and the same number of young ones after them.
+/// SQL that inserts `n` jobs that finished two hours ago, then `n` that finished just now.
 fn old_and_young(n: usize) -> String {
     format!(
         "insert into pgwake.jobs (job_type, status, created_at, finished_at)
@@ -110,7 +110,7 @@ fn old_and_young(n: usize) -> String {
 }
 
 #[tokio::test]
-async fn a_page_takes_no_more_than_it_may_and_the_next_one_goes_on_after_it() {
+async fn pruning_respects_the_page_size_and_resumes_after_the_last_page() {
     let (db, session, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     run(&client, &old_and_young(25)).await;
@@ -134,7 +134,7 @@ async fn a_page_takes_no_more_than_it_may_and_the_next_one_goes_on_after_it() {
 }
 
 #[tokio::test]
-async fn a_row_that_somebody_holds_locked_is_passed_over_and_no_other_row_is_locked() {
+async fn pruning_skips_locked_rows_and_locks_only_rows_it_deletes() {
     let (db, session, queue) = with_queue("jobs").await;
     let (client, other) = (db.connect().await, db.connect().await);
     run(&client, &one_of_each(&names("jobs"))).await;
@@ -142,7 +142,7 @@ async fn a_row_that_somebody_holds_locked_is_passed_over_and_no_other_row_is_loc
     let pruned = queue.prune(&session, HOUR, None, 1000).await.unwrap();
     assert_eq!((pruned.gone, pruned.cleared), (1, None));
     other.batch_execute("rollback").await.unwrap();
-    // Within a transaction that stays open the deleted row alone is locked.
+    // Prune in a transaction that stays open, to check that only the deleted row is locked.
     let sql = queue.statements().iter().find(|(n, _)| *n == "prune").unwrap().1.to_owned();
     let sql = sql.replace("$1", "1000").replace("$2", "3600");
     other.batch_execute(&format!("begin; {sql}")).await.unwrap();
@@ -153,7 +153,7 @@ async fn a_row_that_somebody_holds_locked_is_passed_over_and_no_other_row_is_loc
 }
 
 #[tokio::test]
-async fn two_who_prune_the_same_page_delete_each_row_once() {
+async fn two_sessions_pruning_the_same_page_delete_each_row_once() {
     let (db, one, queue) = with_queue("jobs").await;
     let client = db.connect().await;
     let two = session(&db).await;
@@ -173,7 +173,7 @@ fn keeping(keep: Option<Duration>) -> config::WorkerSettings {
 const SECOND: Duration = Duration::from_secs(1);
 
 #[tokio::test]
-async fn a_worker_deletes_what_is_old_while_it_works_and_says_how_much() {
+async fn a_worker_prunes_old_jobs_while_it_works_and_reports_how_many() {
     let bench = Bench::new().await;
     bench.run(&old_and_young(2500)).await;
     bench.run("update pgwake.jobs set finished_at = 'infinity' where id > 2500").await;
@@ -192,7 +192,7 @@ async fn a_worker_deletes_what_is_old_while_it_works_and_says_how_much() {
 }
 
 #[tokio::test]
-async fn without_a_limit_nothing_is_deleted_and_zero_deletes_at_completion_only() {
+async fn keep_forever_deletes_nothing_and_keep_zero_deletes_only_on_completion() {
     for (queue, insert, table) in [
         ("jobs", "insert into pgwake.jobs (job_type) values ('t')", "pgwake.jobs"),
         ("outbox", "insert into pgwake.outbox (topic) values ('t')", "pgwake.outbox"),
@@ -215,7 +215,7 @@ async fn without_a_limit_nothing_is_deleted_and_zero_deletes_at_completion_only(
 }
 
 #[tokio::test]
-async fn claims_go_on_while_the_table_is_pruned_and_a_person_holds_rows() {
+async fn claims_continue_during_pruning_while_some_rows_are_locked() {
     let bench = Bench::new().await;
     bench.run(&old_and_young(3000)).await;
     bench.run("update pgwake.jobs set finished_at = 'infinity' where id > 3000").await;
@@ -236,7 +236,7 @@ async fn claims_go_on_while_the_table_is_pruned_and_a_person_holds_rows() {
     assert_eq!(worker.stop().await.lost, 0);
 }
 
-/// A role that may do everything but delete.
+/// The setup of a worker whose role has every right it needs except DELETE.
 async fn without_delete(bench: &Bench) -> Setup {
     let role = format!("no_delete_{}", bench.db.name);
     bench
@@ -251,7 +251,7 @@ async fn without_delete(bench: &Bench) -> Setup {
 }
 
 #[tokio::test]
-async fn a_worker_that_may_not_delete_says_so_once_and_works_on() {
+async fn a_worker_without_delete_rights_warns_once_and_keeps_working() {
     let bench = Bench::new().await;
     bench.run(&old_and_young(3)).await;
     let worker = Running::start(without_delete(&bench).await, Effects::default().handler());
@@ -260,7 +260,7 @@ async fn a_worker_that_may_not_delete_says_so_once_and_works_on() {
     assert_eq!(loss.sqlstate.as_deref(), Some("42501"), "{loss}");
     bench.enqueue(4).await;
     bench.until_done(10).await;
-    // Walks come every second: another one has been refused meanwhile.
+    // Pruning runs every second. Wait for it to fail once more, which must not repeat the warning.
     let role = &without_delete_name(&bench);
     let walks = format!(
         "select count(*) from pg_stat_activity where usename = '{role}' and application_name like '%/prune%'"
@@ -283,7 +283,7 @@ async fn refusal(setup: Setup) -> WorkerError {
 }
 
 #[tokio::test]
-async fn what_could_not_be_deleted_at_completion_is_refused_at_the_start() {
+async fn keep_zero_without_delete_rights_is_refused_at_startup() {
     let bench = Bench::new().await;
     let mut setup = without_delete(&bench).await;
     setup.settings.keep = Some(Duration::ZERO);
@@ -292,7 +292,7 @@ async fn what_could_not_be_deleted_at_completion_is_refused_at_the_start() {
 }
 
 #[tokio::test]
-async fn a_profile_that_does_not_say_when_jobs_were_done_is_refused_at_the_start() {
+async fn retention_is_refused_at_startup_if_the_profile_cannot_support_it() {
     let bench = Bench::new().await;
     let text = include_str!("../../src/queue/profile/builtin/jobs.toml");
     for (from, to, says) in [
@@ -310,7 +310,7 @@ async fn a_profile_that_does_not_say_when_jobs_were_done_is_refused_at_the_start
 }
 
 #[tokio::test]
-async fn a_job_that_cannot_be_deleted_at_completion_is_done_and_kept_instead_of_run_again() {
+async fn a_job_that_cannot_be_deleted_on_completion_is_marked_done_instead() {
     let bench = Bench::new().await;
     bench.run("create table mine (job bigint references pgwake.jobs)").await;
     bench.insert(2).await;
@@ -327,7 +327,7 @@ async fn a_job_that_cannot_be_deleted_at_completion_is_done_and_kept_instead_of_
 }
 
 #[tokio::test]
-async fn ids_that_do_not_grow_are_all_looked_at() {
+async fn pruning_scans_the_whole_table_when_ids_are_not_sequential() {
     let bench = Bench::new().await;
     bench
         .run(
@@ -353,7 +353,7 @@ async fn ids_that_do_not_grow_are_all_looked_at() {
 }
 
 #[tokio::test]
-async fn two_workers_that_prune_do_each_other_no_harm() {
+async fn two_workers_can_prune_at_the_same_time() {
     let bench = Bench::new().await;
     bench.run(&old_and_young(4000)).await;
     bench.run("update pgwake.jobs set finished_at = 'infinity' where id > 4000").await;
@@ -369,7 +369,7 @@ async fn two_workers_that_prune_do_each_other_no_harm() {
 }
 
 #[tokio::test]
-async fn a_job_that_another_table_refers_to_doesnt_keep_those_after_it() {
+async fn a_job_referenced_by_a_foreign_key_does_not_stop_pruning() {
     let bench = Bench::new().await;
     bench.run(&old_and_young(1500)).await;
     bench.run("create table bills (job bigint references pgwake.jobs); insert into bills values (7), (8), (1200)").await;

@@ -1,11 +1,11 @@
-//! `pgwake check` as a monitoring system runs it: one line, its exit code, whatever happens.
+//! `pgwake check` as a monitoring system runs it. Whatever happens, it prints one line with a matching exit code.
 
 use crate::program::{Ran, run};
 use crate::support::database;
 use crate::support::library::database_of;
 use crate::support::queue::{migrated, run as sql};
 
-/// One line on standard output and nothing else; the state and the exit code say the same.
+/// Asserts that the only output is one line on stdout, which contains `part` and the state that matches `code`.
 fn says(ran: &Ran, code: i32, part: &str) {
     let word = ["OK", "WARNING", "CRITICAL", "UNKNOWN"][usize::try_from(code).unwrap()];
     assert_eq!(ran.code, code, "{ran:?}");
@@ -17,7 +17,7 @@ fn says(ran: &Ran, code: i32, part: &str) {
 }
 
 #[tokio::test]
-async fn a_queue_is_ok_then_late_then_unattended() {
+async fn check_reports_ok_then_late_jobs_then_no_worker() {
     let db = migrated().await;
     let check =
         |more: &[&str]| run(&[&["check", "--profile", "jobs", db.conninfo()], more].concat(), &[], "");
@@ -44,7 +44,7 @@ async fn a_queue_is_ok_then_late_then_unattended() {
     says(&check(&[]), 1, "jobs: oldest ready job is late, 1 ready, the oldest for ");
     says(&check(&["--critical", "oldest_ready_job_age=65"]), 2, "jobs oldest_ready_job_age ");
     says(&check(&["--warning", "oldest_ready_job_age=600"]), 0, "jobs: 1 ready, oldest ");
-    // its earlier name
+    // The figure's old name still works.
     says(&check(&["--critical", "oldest_ready=65"]), 2, "jobs oldest_ready_job_age ");
     says(&check(&["--warning", "oldest_ready_job_age=@60:600"]), 1, "(@60:600)");
     sql(&client, "update pgwake.workers set seen_at = now() - interval '1 min'").await;
@@ -52,7 +52,7 @@ async fn a_queue_is_ok_then_late_then_unattended() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_known_is_unknown_and_never_ok() {
+async fn check_is_never_ok_when_it_cannot_read_the_queue() {
     let db = migrated().await;
     says(&run(&["check", &format!("{} port=1", db.conninfo())], &[], ""), 3, "cannot connect");
     says(&run(&["check", database().await.conninfo()], &[], ""), 3, "found no job queue");
@@ -68,7 +68,7 @@ async fn what_cannot_be_known_is_unknown_and_never_ok() {
 }
 
 #[tokio::test]
-async fn what_is_typed_wrong_is_unknown_in_one_line() {
+async fn a_usage_error_is_reported_as_unknown_in_one_line() {
     for (args, part) in [
         (
             ["check", "--warning", "oldest=3"],
@@ -97,20 +97,20 @@ async fn a_type_that_no_worker_claims_is_named() {
 }
 
 #[tokio::test]
-async fn the_limit_of_a_count_may_be_higher_than_pgwake_usually_counts() {
+async fn a_threshold_may_exceed_the_usual_cap_on_counts() {
     let db = migrated().await;
     let insert = "insert into pgwake.jobs (job_type, status, finished_at)
                   select 't', 'failed', now() from generate_series(1, 10060)";
     sql(&db.connect().await, insert).await;
     let check = |limit: &str| run(&["check", "--profile", "jobs", "-C", limit, db.conninfo()], &[], "");
-    // If counting is slow today, it stops earlier, and then it's unknown.
+    // On a slow machine the count may stop early, which makes the result UNKNOWN.
     let ran = check("failed=10050");
     assert!([2, 3].contains(&ran.code), "{ran:?}");
     says(&check("failed=20"), 2, "jobs failed ");
 }
 
 #[tokio::test]
-async fn a_library_s_table_that_is_locked_from_the_start_is_a_problem_and_not_forgotten() {
+async fn a_library_table_that_is_locked_at_startup_is_reported_not_skipped() {
     let db = database_of("river").await;
     let ran = run(&["migrate", db.conninfo()], &[], "");
     assert_eq!(ran.code, 0, "{ran:?}");
@@ -120,7 +120,7 @@ async fn a_library_s_table_that_is_locked_from_the_start_is_a_problem_and_not_fo
 }
 
 #[tokio::test]
-async fn a_role_that_may_only_read_says_nothing_about_the_server() {
+async fn a_read_only_role_is_not_mistaken_for_a_read_only_server() {
     let db = migrated().await;
     let reader = "create role reader login; alter role reader set default_transaction_read_only = on;
                   grant pg_monitor, pg_read_all_data to reader";

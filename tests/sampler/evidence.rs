@@ -1,5 +1,5 @@
-//! What holds the queue, on a real server: each situation is made, and read from `status --json` and from
-//! the screen.
+//! Things that block a queue, on a real server. The tests set up each situation and check how `status --json` and the
+//! screen show it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use ratatui::backend::TestBackend;
 use serde_json::Value;
 use tokio_postgres::Client;
 
-/// What one look at a database shows.
+/// The results of one fast and one slow pass over a database.
 struct Look {
     server: pgwake::model::Server,
     samples: Vec<Sample>,
@@ -85,7 +85,7 @@ async fn look(db: &Db) -> Look {
     look_as(db.conninfo()).await
 }
 
-/// Looks again and again until the JSON shows it.
+/// Samples repeatedly until `shows` accepts the JSON.
 async fn until(db: &Db, what: &str, shows: impl Fn(&Value) -> bool) -> (Look, Value) {
     wait_until(what, DEADLINE, async || {
         let look = look(db).await;
@@ -100,7 +100,7 @@ async fn migrate(db: &Db) {
     pgwake::queue::migrate(&session).await.unwrap();
 }
 
-/// A server of the test's own: what holds up one database here holds up all of the server.
+/// Starts a dedicated server, for tests whose setup affects every database on it.
 async fn alone(settings: &[(&str, &str)]) -> (Server, Db) {
     let settings = settings.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
     let server = Server::start(Options { settings, ..copied() }).unwrap();
@@ -109,7 +109,7 @@ async fn alone(settings: &[(&str, &str)]) -> (Server, Db) {
     (server, db)
 }
 
-/// Sends a statement whose end nobody waits for.
+/// Runs a statement in the background and ignores its result.
 fn begin(client: Client, sql: &'static str) -> tokio::task::JoinHandle<()> {
     tokio::spawn(async move { drop(client.batch_execute(sql).await) })
 }
@@ -121,7 +121,7 @@ async fn named(db: &Db, name: &str) -> Client {
 }
 
 #[tokio::test]
-async fn a_commit_that_a_missing_standby_holds_is_named_with_what_it_waits_for_and_its_waiters() {
+async fn a_commit_waiting_for_a_standby_is_shown_with_the_sessions_it_blocks() {
     let (_server, db) = alone(&[]).await;
     let admin = db.connect().await;
     let (first, second, third) =
@@ -134,7 +134,7 @@ async fn a_commit_that_a_missing_standby_holds_is_named_with_what_it_waits_for_a
             .then_some(())
     })
     .await;
-    // The checkpointer, too, must have read it before commits wait.
+    // Commits only start to wait once the checkpointer has read the setting too.
     let mut probes = Vec::new();
     wait_until("commits wait", DEADLINE, async || {
         if probes.iter().all(tokio::task::JoinHandle::is_finished) {
@@ -161,7 +161,7 @@ async fn a_commit_that_a_missing_standby_holds_is_named_with_what_it_waits_for_a
     let screen = look.screen("5");
     assert!(screen.contains(&format!("pid {pid}")) && screen.contains("IPC/SyncRep"), "{screen}");
     assert!(look.text().contains("waiting for IPC/SyncRep · 2 waiting"), "{}", look.text());
-    // what does not notify is not held by this lock: the queue is read as ever
+    // The lock only blocks transactions that notify, so the queue can still be read.
     assert_eq!(json["ready"]["quality"], "exact");
     run(&admin, "alter system reset synchronous_standby_names").await;
     run(&admin, "select pg_reload_conf()").await;
@@ -171,17 +171,17 @@ async fn a_commit_that_a_missing_standby_holds_is_named_with_what_it_waits_for_a
 }
 
 #[tokio::test]
-async fn a_listener_in_a_transaction_while_the_queue_fills_is_named_with_growth_and_time_to_full() {
+async fn a_stuck_listener_is_shown_with_queue_growth_and_time_until_full() {
     let (_server, db) = alone(&[]).await;
     let listener = named(&db, "legacy").await;
     run(&listener, "listen anything").await;
     run(&listener, "begin; select 1; /* listen */").await;
-    // its last statement is what makes it a probable listener
+    // A session counts as a probable listener because of its last statement.
     run(&listener, "listen other").await;
     let mut sampler = Sampler::connect(setup(db.conninfo())).await.unwrap();
     sampler.sample().await.unwrap();
     let noisy = db.connect().await;
-    // the queue has 8 GB: a tenth of it is reached by 110,000 notifications of 7.9 kB
+    // The notification queue holds 8 GB. 110,000 notifications of 7.9 kB fill a tenth of it.
     let fill = "do $$ begin for i in 1..11000 loop
                 perform pg_notify('anything', repeat('x', 7900) || i); end loop; end $$";
     let mut samples = Vec::new();
@@ -212,7 +212,7 @@ fn backend_pid_of(look: &Look, application: &str) -> i32 {
 }
 
 #[tokio::test]
-async fn an_orphan_prepared_transaction_is_named_as_holder_of_the_snapshot_and_of_due_rows() {
+async fn a_prepared_transaction_is_shown_as_an_old_snapshot_and_a_row_locker() {
     let (_server, db) = alone(&[("max_prepared_transactions", "5")]).await;
     let client = db.connect().await;
     run(&client, "insert into pgwake.jobs (job_type) select 'mail' from generate_series(1, 3)").await;
@@ -235,7 +235,7 @@ async fn an_orphan_prepared_transaction_is_named_as_holder_of_the_snapshot_and_o
     assert_eq!(locked["by"][0]["pid"], Value::Null);
     let screen = look.screen("5");
     assert!(screen.contains("orphan"), "{screen}");
-    // who waits for such a row waits for no backend
+    // A session that waits for one of these rows is blocked by the prepared transaction, which has no backend.
     let waiter = named(&db, "waiter").await;
     let waits = begin(waiter, "update pgwake.jobs set job_type = 'x'");
     let (_, json) = until(&db, "one waits", |j| {
@@ -255,7 +255,7 @@ async fn due_rows_that_a_session_has_locked_are_counted_and_the_session_is_named
     let client = db.connect().await;
     run(&client, "insert into pgwake.jobs (job_type) select 'mail' from generate_series(1, 5)").await;
     let locker = named(&db, "report").await;
-    // a subtransaction has a number of its own
+    // The savepoint starts a subtransaction, which has its own transaction id.
     run(&locker, "begin; savepoint a; select id from pgwake.jobs limit 2 for update").await;
     let look = look(&db).await;
     let locked = look.json()["locked_rows"]["value"].clone();
@@ -267,7 +267,7 @@ async fn due_rows_that_a_session_has_locked_are_counted_and_the_session_is_named
 }
 
 #[tokio::test]
-async fn an_alter_that_waits_is_named_with_whom_it_waits_for_and_no_probe_waits_behind_it_for_long() {
+async fn a_waiting_alter_is_shown_with_its_blocker_and_does_not_stall_sampling() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "insert into pgwake.jobs (job_type) values ('mail')").await;
@@ -289,7 +289,7 @@ async fn an_alter_that_waits_is_named_with_whom_it_waits_for_and_no_probe_waits_
     assert_eq!(json["ready"]["reason"], "locked");
     assert_eq!(json["ready"]["value"], Value::Null, "and not zero");
     let took = look.samples[0].cost.pass_ms;
-    // four statements of this queue wait, each no longer than its lock_timeout of 50 ms
+    // Four statements on this queue wait, each for at most its lock_timeout of 50 ms.
     assert!(took < 2_000.0, "{took} ms");
     let screen = look.screen("1");
     assert!(screen.contains("table locked") && screen.contains(&format!("pid {pid}")), "{screen}");
@@ -298,7 +298,7 @@ async fn an_alter_that_waits_is_named_with_whom_it_waits_for_and_no_probe_waits_
 }
 
 #[tokio::test]
-async fn a_role_with_table_grants_only_is_told_what_is_hidden_and_what_to_ask_for() {
+async fn hidden_sessions_are_reported_with_the_grant_to_ask_for() {
     let (_server, db) = alone(&[]).await;
     let client = db.connect().await;
     run(
@@ -335,7 +335,7 @@ async fn a_role_with_table_grants_only_is_told_what_is_hidden_and_what_to_ask_fo
     let hidden = sessions.iter().find(|s| s["pid"] == i64::from(pid)).unwrap();
     assert_eq!(hidden["hidden"], true);
     assert_eq!((&hidden["state"], &hidden["query"]), (&Value::Null, &Value::Null));
-    // pg_locks is seen by all: the rows' locker has its pid, its age is not known
+    // Every role can read pg_locks, so the locker's pid is known. The age of its transaction is hidden.
     let by = &json["locked_rows"]["value"]["by"][0];
     assert_eq!(by["pid"], i64::from(backend_pid(&locker).await));
     assert_eq!(by["seconds"], Value::Null);
@@ -346,7 +346,7 @@ async fn a_role_with_table_grants_only_is_told_what_is_hidden_and_what_to_ask_fo
 }
 
 #[tokio::test]
-async fn under_row_security_counts_are_at_least_and_nothing_reads_as_all() {
+async fn under_row_security_counts_are_lower_bounds_and_zero_is_not_healthy() {
     let (_server, db) = alone(&[]).await;
     let client = db.connect().await;
     run(
@@ -371,7 +371,7 @@ async fn under_row_security_counts_are_at_least_and_nothing_reads_as_all() {
 }
 
 #[tokio::test]
-async fn a_chain_of_waits_names_for_each_whom_it_waits_for() {
+async fn a_chain_of_lock_waits_shows_the_blocker_of_each_session() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "insert into pgwake.jobs (job_type) select 'mail' from generate_series(1, 2)").await;
@@ -390,7 +390,7 @@ async fn a_chain_of_waits_names_for_each_whom_it_waits_for() {
         until(&db, "both wait", |j| of(j, "middle").is_some() && of(j, "leaf").is_some()).await;
     assert_eq!(of(&json, "middle").unwrap()["lock"]["by"][0], i64::from(root_pid));
     assert_eq!(of(&json, "leaf").unwrap()["lock"]["by"][0], i64::from(middle_pid));
-    // the tree stands in order: root, middle below it, leaf below that
+    // The tree lists root first, then middle, then leaf.
     let screen = look.screen("5");
     let row = |app: &str| screen.lines().position(|l| l.contains(app)).expect("a row");
     assert!(row("root") < row("middle") && row("middle") < row("leaf"), "{screen}");
@@ -402,7 +402,7 @@ async fn a_chain_of_waits_names_for_each_whom_it_waits_for() {
 }
 
 #[tokio::test]
-async fn rows_that_nobody_takes_and_triggers_that_send_the_row_are_told() {
+async fn unclaimable_rows_and_triggers_that_send_the_row_are_reported() {
     let db = migrated().await;
     let client = db.connect().await;
     run(
@@ -449,7 +449,7 @@ async fn end(operator: &mut Operator, how: Ending, seen: &Session) -> Ended {
 }
 
 #[tokio::test]
-async fn cancel_and_terminate_hit_the_session_that_was_seen_and_tell_what_the_server_said() {
+async fn cancel_and_terminate_only_affect_the_session_that_was_shown() {
     let db = migrated().await;
     let victim = named(&db, "victim").await;
     run(&victim, "begin").await;
@@ -465,7 +465,7 @@ async fn cancel_and_terminate_hit_the_session_that_was_seen_and_tell_what_the_se
     })
     .await;
     let mut operator = operator(conninfo(db.conninfo()));
-    // the same pid with another start is another session
+    // The same pid with a different start time is a different session.
     let mut other = seen.clone();
     other.started = Some(chrono::DateTime::UNIX_EPOCH);
     let gone = end(&mut operator, Ending::Terminate, &other).await;
@@ -484,7 +484,7 @@ async fn cancel_and_terminate_hit_the_session_that_was_seen_and_tell_what_the_se
 }
 
 #[tokio::test]
-async fn a_role_that_may_not_end_a_session_is_told_so_in_the_server_s_words() {
+async fn a_role_that_may_not_end_a_session_gets_the_servers_error() {
     let (_server, db) = alone(&[]).await;
     let client = db.connect().await;
     run(
@@ -502,7 +502,7 @@ async fn a_role_that_may_not_end_a_session_is_told_so_in_the_server_s_words() {
 }
 
 #[tokio::test]
-async fn a_missing_claim_index_is_named_also_to_readers_and_helps() {
+async fn a_read_only_role_gets_working_sql_for_a_missing_claim_index() {
     use pgwake::postgres::{Purpose, Session};
     let (_server, db) = alone(&[]).await;
     let client = db.connect().await;
@@ -533,7 +533,7 @@ async fn a_listener_that_stops_reading_is_named() {
         _ = &mut connection => panic!("the connection ended"),
         listening = client.batch_execute("set application_name = 'deaf'; listen anything") => listening.unwrap(),
     }
-    // from here on nobody reads that socket
+    // From here on the connection isn't polled, so nothing reads its socket.
     let noisy = db.connect().await;
     let fill = "do $$ begin for i in 1..1000 loop
                 perform pg_notify('anything', repeat('x', 7900) || i); end loop; end $$";
@@ -550,7 +550,7 @@ async fn a_listener_that_stops_reading_is_named() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_began_after_the_one_that_was_seen_is_left_alone() {
+async fn a_transaction_newer_than_the_one_shown_is_not_terminated() {
     let db = migrated().await;
     let victim = named(&db, "victim").await;
     run(&victim, "begin").await;

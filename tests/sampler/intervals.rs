@@ -11,7 +11,7 @@ use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
 
 #[tokio::test]
-async fn where_every_figure_of_three_queues_times_out_each_says_so_and_the_session_is_kept() {
+async fn timeouts_in_three_queues_are_reported_and_the_session_is_kept() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "insert into pgwake.jobs (job_type, run_at) values ('t', now() - interval '1 hour')")
@@ -52,7 +52,7 @@ async fn where_every_figure_of_three_queues_times_out_each_says_so_and_the_sessi
             assert_eq!(sample.counts.ready.trouble(), Some(&Trouble::TimedOut));
             assert_eq!(sample.counts.ready.value(), None, "and not zero");
             assert!(sample.vitals.queue_usage.current().is_some(), "the others are read");
-            // It takes three slow passes.
+            // The interval only grows after three slow passes.
             let is_slower = sample.cost.effective_ms > sample.cost.interval_ms;
             assert_eq!(is_slower, pass == 3, "pass {pass}");
         }
@@ -60,7 +60,7 @@ async fn where_every_figure_of_three_queues_times_out_each_says_so_and_the_sessi
 }
 
 #[tokio::test]
-async fn an_index_that_somebody_adds_while_it_runs_brings_the_figure_that_lacked_it() {
+async fn an_index_added_while_sampling_enables_the_figure_that_needed_it() {
     let db = support::database().await;
     let client = db.connect().await;
     run(&client, include_str!("../peers/fixtures/river.sql")).await;
@@ -79,7 +79,7 @@ async fn an_index_that_somebody_adds_while_it_runs_brings_the_figure_that_lacked
     let why = lacking.trouble().unwrap().to_string();
     assert!(why.contains("no index: it would read the whole of river_job"), "{why}");
     run(&client, "create index on river_job (state, queue, priority, scheduled_at, id)").await;
-    // looked at once in a while only
+    // Indexes are only checked every so often.
     let mut told = None;
     for _ in 0..40 {
         if let Err(e) = sampler.sample().await {
@@ -93,7 +93,7 @@ async fn an_index_that_somebody_adds_while_it_runs_brings_the_figure_that_lacked
 }
 
 #[tokio::test]
-async fn a_locked_table_does_not_slow_down_the_other_queue_and_waiting_is_no_load() {
+async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
     let db = migrated().await;
     let setup = Setup {
         profiles: ["jobs", "outbox"].map(|name| builtin(name).unwrap().unwrap()).to_vec(),
@@ -119,14 +119,14 @@ async fn a_locked_table_does_not_slow_down_the_other_queue_and_waiting_is_no_loa
 }
 
 #[tokio::test]
-async fn a_slow_network_is_no_load_and_the_figures_stay_fresh() {
+async fn network_latency_does_not_lengthen_the_sampling_interval() {
     let db = migrated().await;
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let way = far_away(socket, Duration::from_millis(300));
     let text = format!("host={} port=5432 user=postgres dbname={}", way.path().display(), db.name);
     let setup = Setup::new(conninfo(&text));
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
-    // A lock that somebody waits for needs a second round trip in each pass.
+    // While a session waits for a lock, each pass needs a second round trip.
     let (locker, waiter) = (db.connect().await, db.connect().await);
     run(&locker, "select pg_advisory_lock(1)").await;
     let waits = tokio::spawn(async move { waiter.batch_execute("select pg_advisory_lock(1)").await });

@@ -1,4 +1,4 @@
-//! What is read from the database, and what monitoring systems get.
+//! Sampling the database, and the output for monitoring systems.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 

@@ -1,4 +1,4 @@
-//! `pgwake metrics` as Prometheus and others ask it: the real binary on a real server.
+//! `pgwake metrics` as Prometheus and other clients see it: the real binary on a real server.
 
 use crate::program;
 use std::collections::BTreeSet;
@@ -44,7 +44,7 @@ async fn the_page_has_the_figures_of_the_queue() {
         (r#"pgwake_jobs_capped{queue="jobs",state="ready"}"#, 0.0),
         (r#"pgwake_expired_leases{queue="jobs"}"#, 1.0),
         (r#"pgwake_workers_alive{queue="jobs"}"#, 1.0),
-        // what was done before anybody watched is not counted
+        // Jobs done before the exporter started aren't counted.
         (r#"pgwake_worker_jobs_total{queue="jobs",outcome="done"}"#, 0.0),
         (r#"pgwake_alert_firing{queue="jobs",alert="oldest-ready",level="warning"}"#, 1.0),
         (r#"pgwake_alert_firing{queue="jobs",alert="no-worker",level="critical"}"#, 0.0),
@@ -53,7 +53,7 @@ async fn the_page_has_the_figures_of_the_queue() {
     }
     let oldest = value(&page, r#"pgwake_oldest_ready_job_age_seconds{queue="jobs"}"#).unwrap();
     assert!((70.0..130.0).contains(&oldest), "{oldest}");
-    // nobody has claimed anything: no share of nothing
+    // There were no claims, so there's no success rate.
     assert!(!page.contains("pgwake_claim_success_rate{"), "{page}");
     sql(&client, "update pgwake.workers set jobs_done = 107, seen_at = now()").await;
     sql(&client, "select pg_notify('pgwake_work', '') from generate_series(1, 2)").await;
@@ -62,7 +62,7 @@ async fn the_page_has_the_figures_of_the_queue() {
             value(p, r#"pgwake_worker_jobs_total{queue="jobs",outcome="done"}"#) == Some(7.0)
         })
         .await;
-    // a worker that leaves takes its row with it, and the counter stays
+    // A worker deletes its row when it exits. The counter must keep its value.
     sql(&client, "delete from pgwake.workers").await;
     let page = exporter
         .until("no worker is left", |p| value(p, r#"pgwake_workers_alive{queue="jobs"}"#) == Some(0.0))
@@ -74,14 +74,14 @@ async fn the_page_has_the_figures_of_the_queue() {
 }
 
 #[tokio::test]
-async fn however_many_ask_the_database_is_asked_no_more_often() {
+async fn scrapes_cause_no_extra_database_queries() {
     let db = migrated().await;
     let client = db.connect().await;
     let exporter = Exporter::every("1h", db.conninfo(), &["--profile", "jobs"]);
     exporter
         .until("both lanes have passed", |p| value(p, r#"pgwake_table_bytes{queue="jobs"}"#).is_some())
         .await;
-    // as the server tells it: which sessions there are, and when each began its last statement
+    // Ask the server which sampler sessions exist, and when each began its last statement.
     let statements = "select count(*) || ': ' || string_agg(pid || ' ' || query_start, ', ' order by pid)
          from pg_stat_activity where datname = current_database() and application_name = 'pgwake/stats'";
     let before = ask(&client, statements).await.unwrap();
@@ -96,13 +96,13 @@ async fn however_many_ask_the_database_is_asked_no_more_often() {
 }
 
 #[tokio::test]
-async fn a_page_is_well_formed_whatever_is_in_it() {
+async fn the_page_is_well_formed_prometheus_text() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, "select pgwake.enqueue('mail', '{}')").await;
     let ran = program::run(&["metrics", "--once", db.conninfo()], &[], "");
     assert_eq!((ran.code, ran.err.as_str()), (0, ""));
-    // for a tool of Prometheus to judge as well, where there is one
+    // Save the page, so that promtool can check it too where it's installed.
     std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/metrics.txt"), &ran.out).unwrap();
     let (mut helped, mut typed, mut series) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for line in ran.out.lines() {
@@ -146,7 +146,7 @@ async fn a_queue_whose_name_has_quotes_is_escaped() {
         program::run(&["metrics", "--once", db.conninfo(), "--profile", file.to_str().unwrap()], &[], "");
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(ran.out.contains(r#"pgwake_jobs{queue="a \"b\" \\c",state="ready"} 0"#), "{}", ran.out);
-    // the page stays a page: of a line break in a name nothing but a mark is left
+    // A line break in a channel name is replaced, so the series stays on one line.
     let channel = ran.out.lines().find(|l| l.starts_with("pgwake_wakeups_total{")).unwrap();
     assert!(channel.contains("two") && channel.contains("lines\"} 0"), "{channel}");
     std::fs::write(&file, text.replace(name, r#"name = "a\nb""#)).unwrap();
@@ -157,7 +157,7 @@ async fn a_queue_whose_name_has_quotes_is_escaped() {
 }
 
 #[tokio::test]
-async fn when_the_database_is_away_the_page_says_so_and_no_figure_stands_still() {
+async fn when_the_database_is_down_the_page_says_so_and_drops_stale_figures() {
     let mut server = Server::start(copied()).unwrap();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
@@ -208,7 +208,7 @@ async fn an_exporter_that_starts_before_its_database_waits_for_it() {
 }
 
 #[tokio::test]
-async fn clients_that_do_not_behave_keep_nobody_else_from_an_answer() {
+async fn misbehaving_clients_do_not_block_other_clients() {
     let db = migrated().await;
     let exporter = Exporter::start(db.conninfo(), &[]);
     exporter.until("it is up", |p| value(p, "pgwake_up") == Some(1.0)).await;
@@ -222,7 +222,7 @@ async fn clients_that_do_not_behave_keep_nobody_else_from_an_answer() {
     assert!(head.to_lowercase().contains("content-type: text/plain; version=0.0.4"), "{head}");
     assert!(!exporter.ask("\u{0}\u{1}nonsense\r\n\r\n").1.contains("200 OK"));
 
-    // more idle connections than there may be, heads without an end, and readers that do not read
+    // Open more idle connections than allowed, requests whose headers never end, and clients that never read.
     let idle: Vec<TcpStream> = (0..200).map(|_| exporter.connect()).collect();
     let mut slow: Vec<TcpStream> = (0..20).map(|_| exporter.connect()).collect();
     for stream in &mut slow {
@@ -236,7 +236,7 @@ async fn clients_that_do_not_behave_keep_nobody_else_from_an_answer() {
     assert!(exporter.page().contains("pgwake_up 1"));
     assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
 
-    // a head beyond the limit is refused, not kept
+    // Headers over the size limit are rejected, not buffered.
     let mut stream = exporter.connect();
     let more = "x".repeat(1 << 20);
     let _ = write!(stream, "GET /metrics HTTP/1.1\r\nX: {more}");
@@ -244,7 +244,7 @@ async fn clients_that_do_not_behave_keep_nobody_else_from_an_answer() {
     let _ = stream.read_to_end(&mut all);
     let all = String::from_utf8_lossy(&all);
     assert!(all.is_empty() || all.starts_with("HTTP/1.1 431"), "{all}");
-    // and one that never ends is cut off
+    // A request whose headers never end is cut off.
     let mut stuck = exporter.connect();
     stuck.write_all(b"GET /metrics HTTP/1.1\r\nHost").unwrap();
     let began = Instant::now();
@@ -254,8 +254,8 @@ async fn clients_that_do_not_behave_keep_nobody_else_from_an_answer() {
 }
 
 #[test]
-fn a_web_page_that_points_its_own_name_here_reads_nothing() {
-    // there need not be a database
+fn requests_for_other_hosts_are_rejected_to_prevent_dns_rebinding() {
+    // This test doesn't need a database.
     let nowhere = "host=/nonexistent";
     let status = |exporter: &Exporter, path: &str, rest: &str| {
         let (status, _, body) = exporter.ask(&format!("GET {path} HTTP/1{rest}\r\n\r\n"));
@@ -293,7 +293,7 @@ fn a_web_page_that_points_its_own_name_here_reads_nothing() {
         assert_eq!(status(&exporter, &path, &format!(".1\r\nHost: {host}")), 421, "{target} {host}");
     }
     assert_eq!(status(&exporter, "http://localhost/metrics", ".1\r\nHost: localhost"), 200);
-    // whoever listens on every address is asked for by any of them, but by no name
+    // An exporter that listens on all addresses accepts any IP address as the host, but no unknown name.
     for listen in ["0.0.0.0:0", "[::]:0"] {
         let exporter = Exporter::on(listen, "100ms", nowhere, &[]);
         for (host, expected) in [("192.0.2.7:1", 200), ("[2001:db8::7]", 200), ("evil.example", 421)] {
@@ -303,7 +303,7 @@ fn a_web_page_that_points_its_own_name_here_reads_nothing() {
 }
 
 #[tokio::test]
-async fn a_signal_ends_it_at_once_and_a_port_that_is_taken_is_said_in_one_line() {
+async fn a_signal_stops_the_exporter_at_once_and_a_busy_port_is_reported() {
     let db = migrated().await;
     let mut exporter = Exporter::start(db.conninfo(), &[]);
     let ran = program::run(&["metrics", "-d", db.conninfo(), "--listen", &exporter.address], &[], "");
@@ -319,7 +319,7 @@ async fn a_signal_ends_it_at_once_and_a_port_that_is_taken_is_said_in_one_line()
     }
 }
 
-/// The metrics that a text names.
+/// The metric names that appear in `text`.
 fn named(text: &str) -> BTreeSet<String> {
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let words = text.split(|c: char| !is_name(c));
@@ -340,7 +340,7 @@ fn every_metric_that_the_examples_name_is_exported() {
 }
 
 #[test]
-fn the_dashboard_is_sound_and_the_runbooks_that_the_rules_name_are_there() {
+fn the_grafana_dashboard_is_valid_and_every_alert_rule_has_a_runbook() {
     let text = std::fs::read_to_string("examples/grafana-dashboard.json").unwrap();
     let board: serde_json::Value = serde_json::from_str(&text).unwrap();
     let panels = board["panels"].as_array().unwrap();
@@ -361,7 +361,7 @@ fn the_dashboard_is_sound_and_the_runbooks_that_the_rules_name_are_there() {
     for rule in rules.split("- alert: ").skip(1) {
         assert_eq!(rule.matches("runbook: pgwake runbook ").count(), 1, "{rule}");
     }
-    // every alert of the table is passed on, and its name is that of a runbook
+    // The rules forward every alert, and every alert has a runbook of the same name.
     for alert in FINDINGS {
         let level = alert.level.word();
         assert!(rules.contains(&format!(r#"pgwake_alert_firing{{level="{level}"}}"#)), "{}", alert.name);

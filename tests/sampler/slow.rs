@@ -1,4 +1,4 @@
-//! The slow sampling against a real server: bounded, read only, and no payload where nobody asked for one.
+//! The slow sampler on a real server. Its queries are bounded and read-only, and read payloads only on request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +52,7 @@ async fn the_backlog_is_counted_by_type_and_finished_jobs_are_not() {
 }
 
 #[tokio::test]
-async fn a_count_stops_at_its_bound_and_says_so() {
+async fn a_count_stops_at_its_limit_and_says_so() {
     let db = migrated().await;
     let fill = "insert into pgwake.jobs (job_type, run_at)
                 select 'old', now() - interval '1 h' from generate_series(1, 15);
@@ -66,7 +66,7 @@ async fn a_count_stops_at_its_bound_and_says_so() {
 }
 
 #[tokio::test]
-async fn a_locked_table_fails_its_own_probes_alone() {
+async fn a_locked_table_only_affects_its_own_figures() {
     let db = migrated().await;
     run(&db.connect().await, SOME).await;
     let mut slow = SlowSampler::new(setup(&db));
@@ -100,7 +100,7 @@ async fn job(slow: &mut SlowSampler, id: &str, payload: bool) -> JobDetail {
 }
 
 #[tokio::test]
-async fn the_jobs_of_a_type_come_in_every_state_whatever_its_text_is() {
+async fn jobs_of_a_type_are_listed_in_every_state_even_if_its_name_is_odd() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, SOME).await;
@@ -114,7 +114,7 @@ async fn the_jobs_of_a_type_come_in_every_state_whatever_its_text_is() {
     let done = states.iter().filter(|s| **s == JobState::Done).count();
     assert_eq!((states.len() - done, done), (8, 18), "done ones are searched among the newest 20 jobs");
     assert_eq!(mail[0].holder.as_deref(), Some("w"));
-    // two types that look alike are told apart by their keys
+    // Two types that look the same on screen have different keys.
     let odd: Vec<_> =
         b.ready.current().unwrap().types.iter().filter(|t| t.job_type.contains('␛')).collect();
     assert_eq!(odd.len(), 2);
@@ -148,7 +148,7 @@ async fn jobs_are_found_by_id_type_error_state_cause_and_a_field_of_the_payload(
 }
 
 #[tokio::test]
-async fn no_list_and_no_detail_names_the_payload_until_somebody_asks() {
+async fn list_and_detail_queries_do_not_read_the_payload() {
     for (_db, _session, queue) in every_builtin().await {
         for (name, sql) in queue.statements() {
             let reads = name.ends_with("_by_type")
@@ -157,7 +157,7 @@ async fn no_list_and_no_detail_names_the_payload_until_somebody_asks() {
                 assert!(!sql.contains("payload"), "{name} of {} reads the payload:\n{sql}", queue.name());
             }
             if name == "job" {
-                // its stored size is known without reading it
+                // pg_column_size gets the stored size without reading the payload.
                 let left = sql.replace("pg_column_size(t.\"payload\")", "");
                 assert!(!left.contains("payload"), "{sql}");
             }
@@ -182,13 +182,13 @@ async fn a_payload_is_read_up_to_four_thousand_characters_and_only_on_demand() {
     let payload = &shown.found.current().unwrap().as_ref().unwrap().payload;
     assert_eq!(payload.text.as_ref().unwrap().chars().count(), 4096);
     assert!(payload.length.unwrap() > 3_000_000);
-    // and a recording never holds it
+    // Recordings never contain the payload.
     let json = serde_json::to_string(&Event::Job(Box::new(shown.clone()))).unwrap();
     assert!(json.len() < 2_000, "{} bytes", json.len());
 }
 
 #[tokio::test]
-async fn a_job_that_is_gone_an_odd_id_and_an_unknown_queue_are_told() {
+async fn a_missing_job_an_invalid_id_and_an_unknown_queue_are_reported() {
     let db = migrated().await;
     let mut slow = SlowSampler::new(setup(&db));
     assert_eq!(job(&mut slow, "4711", false).await.found.current(), Some(&None));
@@ -199,7 +199,7 @@ async fn a_job_that_is_gone_an_odd_id_and_an_unknown_queue_are_told() {
     assert!(slow.answer(&Intent::Quit).await.is_none());
 }
 
-/// Runs a sampler in the background, with the usual pauses.
+/// Runs a slow sampler in the background, with the default intervals.
 fn start(db: &Db) -> (Arc<EventBuffer>, mpsc::Sender<Intent>, watch::Sender<bool>, JoinHandle<()>) {
     let events = Arc::new(EventBuffer::default());
     let ((asks, intents), (stop, stopped)) = (mpsc::channel(4), watch::channel(false));
@@ -254,7 +254,7 @@ async fn causes_of_jobs_that_were_retried_are_gone_within_seconds() {
 }
 
 #[tokio::test]
-async fn it_answers_while_it_runs_comes_back_after_a_loss_and_ends_when_told() {
+async fn the_slow_sampler_answers_requests_reconnects_and_stops_when_asked() {
     let db = migrated().await;
     run(&db.connect().await, SOME).await;
     let events = Arc::new(EventBuffer::default());
@@ -277,7 +277,7 @@ async fn it_answers_while_it_runs_comes_back_after_a_loss_and_ends_when_told() {
         }
     };
     assert_eq!(found.id, "1");
-    // the list comes as well once the session is there again
+    // Backlog figures arrive again once the sampler has reconnected.
     loop {
         if let Event::Backlog(b) = next().await
             && b.ready.is_current()

@@ -1,4 +1,4 @@
-//! What `pgwake metrics` does not know: absent, or beside it that it is only a bound. Never 0, never old.
+//! Figures that `pgwake metrics` doesn't know are left out or marked as lower bounds. They're never zero or stale.
 
 use crate::support;
 use std::time::{Duration, Instant};
@@ -30,7 +30,7 @@ async fn a_count_that_stopped_at_its_cap_says_so_and_the_others_do_not() {
 }
 
 #[tokio::test]
-async fn figures_of_a_locked_table_are_absent_until_it_is_free_and_the_others_go_on() {
+async fn figures_of_a_locked_table_are_absent_while_other_figures_remain() {
     let db = migrated().await;
     let locker = db.connect().await;
     let exporter = jobs(&db);
@@ -42,7 +42,7 @@ async fn figures_of_a_locked_table_are_absent_until_it_is_free_and_the_others_go
         assert!(!page.contains(&format!("\n{family}")), "{family}\n{page}");
     }
     assert!(value(&page, "pgwake_connections").is_some(), "{page}");
-    // the lock itself is a finding, not an unknown: it is on its way to an alert, or has become one
+    // The lock itself is a finding, so its alert is either pending or firing.
     let alert = |kind| {
         value(
             &page,
@@ -55,7 +55,7 @@ async fn figures_of_a_locked_table_are_absent_until_it_is_free_and_the_others_go
 }
 
 #[tokio::test]
-async fn what_workers_did_is_absent_where_their_reports_cannot_be_read() {
+async fn worker_metrics_are_absent_while_the_workers_table_cannot_be_read() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, "alter table pgwake.workers rename to elsewhere").await;
@@ -74,7 +74,7 @@ async fn what_workers_did_is_absent_where_their_reports_cannot_be_read() {
 }
 
 #[tokio::test]
-async fn long_transactions_are_at_least_so_many_for_a_role_that_does_not_see_all() {
+async fn long_transactions_are_a_lower_bound_if_sessions_are_hidden() {
     let server = Server::start(copied()).unwrap();
     let db = database_on(&server).await;
     support::queue::migrate_in(&db).await;
@@ -91,13 +91,13 @@ async fn long_transactions_are_at_least_so_many_for_a_role_that_does_not_see_all
     let some = Exporter::start(&format!("{} user=watcher", db.conninfo()), &["--profile", "jobs"]);
     let page = some.until("it counts", |p| value(p, READY).is_some()).await;
     assert_eq!(value(&page, "pgwake_long_transactions_capped"), Some(1.0), "{page}");
-    // who waits for a lock is seen by all
+    // Every role can see which sessions wait for a lock.
     assert_eq!(value(&page, "pgwake_blocked_sessions_capped"), Some(0.0), "{page}");
     assert!(value(&page, "pgwake_hidden_sessions") >= Some(1.0), "{page}");
 }
 
 #[tokio::test]
-async fn a_slot_that_nobody_reads_is_seen_among_many_snapshots() {
+async fn an_unread_replication_slot_is_found_among_many_snapshots() {
     let server = Server::start(copied()).unwrap();
     let db = database_on(&server).await;
     support::queue::migrate_in(&db).await;
@@ -107,7 +107,7 @@ async fn a_slot_that_nobody_reads_is_seen_among_many_snapshots() {
         sql(&client, "begin isolation level repeatable read; select count(*) from pgwake.jobs").await;
         snapshots.push(client);
     }
-    // one that keeps log and holds no transaction
+    // This slot retains WAL but holds no snapshot.
     sql(&db.connect().await, "select pg_create_physical_replication_slot('forgotten', true)").await;
     let exporter = jobs(&db);
     let page =
@@ -118,7 +118,7 @@ async fn a_slot_that_nobody_reads_is_seen_among_many_snapshots() {
 }
 
 #[tokio::test]
-async fn while_a_server_hangs_no_gauge_stands_still_and_a_signal_still_ends_the_exporter() {
+async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
     let db = migrated().await;
     let client = db.connect().await;
     let mut exporter = jobs(&db);
@@ -135,7 +135,7 @@ async fn while_a_server_hangs_no_gauge_stands_still_and_a_signal_still_ends_the_
     }
     let began = Instant::now();
     let page = exporter.until("its figures are too old", |p| value(p, "pgwake_up") == Some(0.0)).await;
-    // by the age of the figures, after five seconds; the session itself is given up only after eleven
+    // The figures go stale after 5 s. The sampler only gives up on the session after 11 s.
     assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
     assert_eq!(value(&page, "pgwake_connection_losses_total"), Some(0.0), "{page}");
     for family in ["pgwake_jobs", "pgwake_connections{", "pgwake_alert_firing", "pgwake_table_bytes"] {
@@ -146,7 +146,7 @@ async fn while_a_server_hangs_no_gauge_stands_still_and_a_signal_still_ends_the_
     assert!(began.elapsed() < Duration::from_secs(1), "a scrape waits for a server that hangs");
     let took = exporter.terminate();
     for pid in &pids {
-        // the session may have been given up and be gone
+        // The exporter may have dropped the session, so the backend may be gone.
         let _ = server().thaw_backend(*pid);
     }
     assert!(took < Duration::from_secs(2), "{took:?}");

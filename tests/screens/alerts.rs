@@ -1,4 +1,4 @@
-//! Alerts on the screen: in the log, in the head line, in their list, and their runbooks.
+//! Alerts on the screen: in the log, the headline and the alert list, and their runbooks.
 
 use pgwake::config::keys::{Action, Key};
 use pgwake::diagnosis::{FINDINGS, Phase, find};
@@ -12,7 +12,7 @@ use ratatui::backend::TestBackend;
 
 use crate::fixtures::*;
 
-/// What is drawn at `t`, as one text.
+/// The screen at second `t`, as one string.
 pub fn text(app: &App, t: f64, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     terminal.draw(|frame| draw(frame, app, now_at(t), &Theme::load("dark").unwrap())).unwrap();
@@ -21,14 +21,14 @@ pub fn text(app: &App, t: f64, width: u16, height: u16) -> String {
     (0..height).map(row).collect()
 }
 
-/// A sample whose oldest ready job is so old.
+/// A sample at second `t` whose oldest ready job has waited `oldest` seconds.
 fn late(t: u64, oldest: f64) -> Event {
     let mut s = quiet(t);
     s.vitals.oldest_ready = Reading::exact(Some(oldest), s.taken_at);
     Event::Sample(Box::new(s))
 }
 
-/// Late from the second second to the fourth, then not.
+/// 30 samples. The oldest ready job is late in seconds 2 to 4 only.
 fn story() -> Vec<(u64, Event)> {
     let age = |t| if (2..5).contains(&t) { 75.0 } else { 2.0 };
     (1..=30).map(|t| (t, late(t, age(t)))).collect()
@@ -55,7 +55,7 @@ fn is_told(app: &App) {
 }
 
 #[test]
-fn an_alert_is_told_when_it_fires_and_when_it_was_good_for_long_enough() {
+fn an_alert_is_logged_when_it_fires_and_when_it_resolves() {
     let mut app = connected(setup());
     for (t, event) in story() {
         send(&mut app, t as f64, event);
@@ -101,7 +101,7 @@ fn stepping_back_shows_the_alerts_of_that_moment() {
 }
 
 #[test]
-fn when_samples_stay_away_that_is_told_once_and_resolved_by_samples_that_come_again() {
+fn missing_samples_raise_one_alert_that_resolves_when_they_return() {
     let mut app = connected(setup());
     send(&mut app, 1.0, late(1, 2.0));
     for t in [4.0, 6.0] {
@@ -154,7 +154,7 @@ fn the_list_opens_a_runbook_whose_keys_work_and_esc_goes_back() {
     press(&mut app, Key::Esc);
     assert_eq!(app.dialog(), Some(&Dialog::Alerts { at }));
     press(&mut app, Key::Enter);
-    // a key that the steps do not name does nothing, one that they name does it
+    // Only the keys that the runbook's steps mention work here.
     press(&mut app, Key::Char('5'));
     assert!(matches!(app.dialog(), Some(Dialog::Runbook { .. })));
     press(&mut app, Key::Char('2'));
@@ -162,7 +162,7 @@ fn the_list_opens_a_runbook_whose_keys_work_and_esc_goes_back() {
 }
 
 #[test]
-fn what_cannot_be_judged_says_why_and_is_not_ok() {
+fn an_alert_that_cannot_be_checked_is_unknown_and_says_why() {
     let mut app = no_privilege();
     press(&mut app, Key::Char('!'));
     let shown = text(&app, END as f64, 120, 36);
@@ -201,7 +201,7 @@ fn every_runbook_is_found_in_the_palette_and_can_be_read_to_its_end() {
         }
         assert!(all.contains(last), "{}: {last}", alert.name);
         assert!(!all.contains('{'), "{}", alert.name);
-        // what a key of the steps is, the key table says
+        // The steps show their keys as the key table defines them.
         for action in alert.actions().filter(|a| *a != Action::Wake) {
             assert!(all.contains(&app.keys().key_text(action)), "{}: {action:?}", alert.name);
         }

@@ -1,4 +1,4 @@
-//! The second head line: which finding it names, and what it says when nothing is wrong.
+//! The headline: which finding it names, and what it says when nothing is wrong.
 
 use pgwake::diagnosis::Level;
 use pgwake::diagnosis::headline::Diagnosis;
@@ -7,7 +7,7 @@ use pgwake::tui::state::{App, WorkerSetup};
 
 use crate::fixtures::*;
 
-/// Thirty samples of `change`, the last one at the end.
+/// An app that has seen 30 seconds of samples up to `END`, each modified by `change`.
 fn after(change: impl Fn(u64, &mut Sample)) -> App {
     after_samples(connected(setup()), change)
 }
@@ -43,7 +43,7 @@ fn busy_queue(t: u64, s: &mut Sample) {
     s.flow.done = Reading::exact(5.0, at);
 }
 
-/// The same without anybody who works.
+/// 1,204 ready jobs, the oldest 30 seconds old, and no worker.
 fn abandoned_queue(s: &mut Sample) {
     busy_queue(0, s);
     s.vitals.oldest_ready = Reading::exact(Some(30.0), s.taken_at);
@@ -62,7 +62,7 @@ fn without_a_connection_it_gives_the_reason_and_the_next_attempt() {
 }
 
 #[test]
-fn old_numbers_are_stale_and_nothing_else_is_said_about_them() {
+fn stale_numbers_are_reported_and_hide_other_findings() {
     let app = after(|_, s| abandoned_queue(s));
     let found = app.diagnosis(now_at(END as f64 + 14.0));
     assert_eq!(found.name, "numbers-stale");
@@ -81,7 +81,7 @@ fn old_numbers_are_stale_and_nothing_else_is_said_about_them() {
 }
 
 #[test]
-fn what_cannot_be_read_is_unknown_and_never_healthy() {
+fn a_queue_that_cannot_be_read_is_never_healthy() {
     let with = |trouble: Trouble| after(move |_, s| s.counts.ready = Reading::unknown(trouble.clone()));
     expect(&with(Trouble::NoPrivilege), "unknown", Level::Unknown, "no privilege");
     expect(&with(Trouble::Missing), "table-missing", Level::Critical, "renamed or dropped");
@@ -89,7 +89,7 @@ fn what_cannot_be_read_is_unknown_and_never_healthy() {
 }
 
 #[test]
-fn a_healthy_queue_says_how_the_work_flows() {
+fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
     let found = diagnose(&calm());
     assert_eq!((found.headline.as_str(), found.level), ("healthy", Level::Ok));
     assert_eq!(found.detail, "3.0/s in · 3.0/s done · 2 jobs running · next scheduled in 12.0s");
@@ -133,7 +133,7 @@ fn without_a_worker_it_says_so_at_the_first_sample() {
 }
 
 #[test]
-fn noise_in_the_rate_is_no_sign_of_a_worker_and_real_work_is() {
+fn only_a_real_completion_rate_counts_as_a_sign_of_a_worker() {
     let with = |done: f64| {
         after(move |_, s| {
             abandoned_queue(s);
@@ -146,7 +146,7 @@ fn noise_in_the_rate_is_no_sign_of_a_worker_and_real_work_is() {
 }
 
 #[test]
-fn leases_of_a_worker_that_is_gone_are_no_sign_of_work() {
+fn leases_of_a_disconnected_worker_do_not_count_as_work() {
     let with = |connected: Option<bool>| {
         after(move |t, s| {
             abandoned_queue(s);
@@ -189,7 +189,7 @@ fn workers_that_all_wait_for_their_next_period_are_paused() {
 }
 
 #[test]
-fn idle_workers_beside_waiting_jobs_hear_no_wake_ups() {
+fn idle_workers_with_waiting_jobs_point_to_missing_wake_ups() {
     let with = |oldest: f64| {
         after(move |t, s| {
             busy_queue(t, s);
@@ -206,7 +206,7 @@ fn idle_workers_beside_waiting_jobs_hear_no_wake_ups() {
     expect(&by_scan, "wake-ups-missing", Level::Warn, "92.0% of the new jobs without a wake-up");
 }
 
-/// Wake-ups stopped some seconds ago. Jobs have arrived since `jobs_since`, and one waits.
+/// Wake-ups stopped `silent` seconds ago. Jobs have been arriving since `jobs_since`, and one is waiting.
 #[test]
 fn jobs_that_arrive_without_a_wake_up_are_noticed_at_the_second_sample() {
     let with = |silent: u64, jobs_since: u64, waits: f64| {
@@ -347,7 +347,7 @@ fn after_a_repair_it_is_recovering_until_the_alert_ends() {
     assert_eq!(names, ["recovering", "healthy"]);
 }
 
-/// A library's queue, whose workers don't report, with more jobs than are counted.
+/// A library's queue: its workers don't report, and it has more ready jobs than pgwake counts.
 fn unreported(t: u64, s: &mut Sample) {
     busy_queue(t, s);
     s.workers = Reading::unknown(Trouble::NotApplicable("its workers don't report".into()));
@@ -392,7 +392,7 @@ fn a_worker_for_one_type_is_not_blamed_for_the_jobs_of_another() {
 }
 
 #[test]
-fn expired_leases_of_paused_jobs_are_no_alarm() {
+fn expired_leases_of_paused_jobs_raise_no_alert() {
     let with = |paused: &str| {
         after(|t, s| {
             let pause =
@@ -406,7 +406,7 @@ fn expired_leases_of_paused_jobs_are_no_alarm() {
 }
 
 #[test]
-fn long_jobs_are_no_standstill() {
+fn jobs_that_usually_take_long_are_not_reported_as_stalled() {
     let with = |usual_ms: Option<f64>| {
         let mut app = connected(setup());
         let mut backlog = some_backlog(END);
@@ -429,7 +429,7 @@ fn long_jobs_are_no_standstill() {
 }
 
 #[test]
-fn workers_with_the_sql_functions_look_for_later_jobs_by_themselves() {
+fn idle_sql_function_workers_do_not_point_to_missing_wake_ups() {
     let with = |version: &str| {
         after(|t, s| {
             busy_queue(t, s);

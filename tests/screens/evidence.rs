@@ -1,4 +1,4 @@
-//! What holds the queue: the line that names it, the tree of waits, and the questions before a session ends.
+//! Sessions that block the queue: how the headline names them, and when pgwake refuses to end one.
 
 use pgwake::config::keys::Key;
 use pgwake::diagnosis::Level;
@@ -8,7 +8,7 @@ use pgwake::tui::state::App;
 use crate::alerts::text;
 use crate::fixtures::*;
 
-/// A quiet queue with a live worker, changed.
+/// A quiet queue with a live worker, with `change` applied to each sample.
 fn with(change: impl Fn(&mut Sample)) -> App {
     let mut app = connected(setup());
     for t in END - 3..=END {
@@ -26,7 +26,7 @@ fn due(s: &mut Sample) {
 }
 
 #[test]
-fn a_table_behind_an_alter_is_told_with_who_waits_and_for_whom() {
+fn a_table_lock_is_reported_with_the_waiter_and_its_blocker() {
     let lock = |granted, mode: &str, seconds| TableLock {
         pid: Some(4711),
         application: "migration".into(),
@@ -51,12 +51,12 @@ fn a_table_behind_an_alter_is_told_with_who_waits_and_for_whom() {
     );
     let d = told(lock(true, "ShareLock", 12.0));
     assert_eq!(d.detail, "by pid 4711 (migration) for 12.0s · ShareLock, claims wait");
-    // for a moment it is normal
+    // A brief lock is normal.
     assert_ne!(told(lock(true, "AccessExclusiveLock", 0.2)).name, "table-locked");
 }
 
 #[test]
-fn due_rows_that_a_prepared_transaction_has_are_told_by_its_name() {
+fn a_prepared_transaction_that_locks_due_jobs_is_named() {
     let told = |rows, seconds| {
         let by = RowLocker {
             prepared: Some("order-4711".into()),
@@ -82,7 +82,7 @@ fn due_rows_that_a_prepared_transaction_has_are_told_by_its_name() {
 }
 
 #[test]
-fn the_holder_of_the_notify_lock_is_told_with_what_it_waits_for() {
+fn the_notify_lock_holder_is_reported_with_its_wait_event() {
     let app = with(|s| {
         let lock = NotifyLock {
             holder: Some(4711),
@@ -102,7 +102,7 @@ fn the_holder_of_the_notify_lock_is_told_with_what_it_waits_for() {
 }
 
 #[test]
-fn under_row_security_nothing_due_is_not_said_as_if_it_were_known() {
+fn under_row_security_an_empty_looking_queue_is_unknown() {
     let app = with(|s| s.evidence.row_security = Reading::exact(true, s.taken_at));
     let d = app.diagnosis(end());
     assert_eq!((d.name, d.level), ("unknown", Level::Unknown));
@@ -110,7 +110,7 @@ fn under_row_security_nothing_due_is_not_said_as_if_it_were_known() {
     assert_eq!(with(|_| {}).diagnosis(end()).level, Level::Ok);
 }
 
-/// The screen Sessions of a busy server, with the cursor on the root of the tree of waits.
+/// The Sessions screen of a busy server, with the cursor on the root of the blocking tree.
 fn on_sessions() -> App {
     let mut app = busy();
     press(&mut app, Key::Char('5'));
@@ -118,7 +118,7 @@ fn on_sessions() -> App {
 }
 
 #[test]
-fn what_has_no_session_is_not_terminated_but_explained() {
+fn terminating_a_prepared_transaction_shows_how_to_roll_it_back() {
     let mut app = on_sessions();
     press(&mut app, Key::Char('G'));
     press(&mut app, Key::Char('k'));
@@ -128,7 +128,7 @@ fn what_has_no_session_is_not_terminated_but_explained() {
 }
 
 #[test]
-fn where_actions_are_off_neither_key_asks() {
+fn cancel_and_terminate_are_refused_while_disconnected() {
     let mut app = lost();
     press(&mut app, Key::Char('5'));
     for key in ['C', 'K'] {

@@ -1,4 +1,4 @@
-//! The help and the palette against the key table: what is drawn, not what was meant to be.
+//! Checks the rendered help and command palette against the key table.
 
 use pgwake::config::keys::{Action, KEYS, Key};
 use pgwake::tui::state::{App, Msg, update};
@@ -8,7 +8,7 @@ use ratatui::backend::TestBackend;
 
 use crate::fixtures::*;
 
-/// What is drawn, row by row.
+/// The screen, one string per row.
 fn rows(app: &App, width: u16, height: u16) -> Vec<String> {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     terminal.draw(|frame| draw(frame, app, end(), &Theme::load("dark").unwrap())).unwrap();
@@ -37,7 +37,7 @@ fn all_rows(app: &mut App, key: Key, width: u16, height: u16) -> Vec<String> {
 }
 
 #[test]
-fn the_help_of_every_screen_lists_each_key_that_works_there_whole_and_no_other() {
+fn the_help_lists_exactly_the_keys_of_its_screen_in_full() {
     for (width, height) in [(80, 24), (120, 36), (200, 60)] {
         for screen in '1'..='7' {
             let mut app = busy();
@@ -48,7 +48,7 @@ fn the_help_of_every_screen_lists_each_key_that_works_there_whole_and_no_other()
             assert!(here.len() > 20, "screen {screen}");
             press(&mut app, Key::Char('?'));
             let all = all_rows(&mut app, Key::Char('j'), width, height);
-            // a key, room, what it does, and the border: nothing is cut
+            // Look for the key, padding, the full help text and a space, so that a truncated text doesn't match.
             let lists = |keys: &str, help: &str| {
                 let is = |row: &&String| {
                     row.split_once(&format!("│ {keys} ")).is_some_and(|(_, rest)| {
@@ -83,10 +83,10 @@ fn the_palette_finds_every_action_and_shows_its_key() {
     update(&mut app, Msg::Resize(120, 36), end());
     press(&mut app, Key::Char(':'));
     let all = all_rows(&mut app, Key::Down, 120, 36);
-    // but for the one that opened it
+    // The palette doesn't list the action that opens it.
     for b in KEYS.iter().filter(|b| b.action != Action::Palette && busy().offers(b.scope)) {
         let name = b.action.name().replace(['_', '-'], " ");
-        // the cursor stands in front of one of them
+        // One of the rows starts with the cursor.
         let row = all.iter().find(|r| r.replace('▶', " ").contains(&format!("  {name}  ")));
         let row = row.unwrap_or_else(|| panic!("{name} is not in the palette\n{}", all.join("\n")));
         assert!(row.contains(&b.keys_text()), "{name} without {}: {row}", b.keys_text());

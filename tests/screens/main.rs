@@ -1,4 +1,4 @@
-//! The screen as a whole: what events and keys make of it, and how it looks.
+//! The dashboard without a terminal: how it reacts to events and keys, and what it draws.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod alerts;

@@ -1,4 +1,4 @@
-//! What a click says, wherever the layout has put things.
+//! Mouse clicks hit the right target, wherever the layout puts it.
 
 use pgwake::config::keys::Key;
 use pgwake::model::Intent;
@@ -10,7 +10,7 @@ use ratatui::backend::TestBackend;
 
 use crate::fixtures::*;
 
-/// The frame's rows as text, and what can be clicked on it.
+/// The frame's rows as text, and its clickable zones.
 fn drawn(app: &App) -> (Vec<String>, Zones) {
     let mut terminal = Terminal::new(TestBackend::new(120, 36)).unwrap();
     let mut zones = Zones::default();
@@ -82,7 +82,7 @@ fn tabs_and_column_heads_can_be_clicked() {
 }
 
 #[test]
-fn a_word_of_the_footer_is_its_key_and_the_rest_is_nothing() {
+fn a_click_on_a_footer_hint_presses_its_key() {
     let mut app = busy();
     let (rows, zones) = drawn(&app);
     let at = rows[35].find("? help").unwrap() as u16;
@@ -93,7 +93,7 @@ fn a_word_of_the_footer_is_its_key_and_the_rest_is_nothing() {
 }
 
 #[test]
-fn after_many_keys_down_a_text_moves_with_the_first_key_up() {
+fn after_scrolling_past_the_end_the_first_key_up_scrolls_back() {
     let mut app = busy();
     press(&mut app, Key::Char('?'));
     for _ in 0..20 {

@@ -1,4 +1,4 @@
-//! The popup for everything that changes jobs or sessions: what keys and the server's answers make of it.
+//! The popup for operations on jobs and sessions: how it reacts to keys and to the server's answers.
 
 use pgwake::config::keys::Key;
 use pgwake::model::*;
@@ -12,7 +12,7 @@ fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
     keys.chars().flat_map(|c| press(app, if c == '\n' { Key::Enter } else { Key::Char(c) })).collect()
 }
 
-/// The jobs of the first type, with the cursor on one of them.
+/// The job list of the first type, with the cursor on job `id`.
 fn on_job(id: &str) -> App {
     let mut app = busy();
     keys(&mut app, "2\n");
@@ -38,7 +38,7 @@ fn act(app: &mut App, event: ActionEvent) -> Vec<Intent> {
     update(app, Msg::Event(Box::new(Event::Action(event))), end())
 }
 
-/// Presses keys that ask for an operation, and answers the question.
+/// Presses keys that start an operation, and delivers the preview it asks for.
 fn ask(app: &mut App, pressed: &str, typing: Option<(&str, &str)>, jobs: usize) -> Preview {
     let operation = asked(&keys(app, pressed));
     let preview = preview(operation, "what was asked for", typing, jobs);
@@ -56,7 +56,7 @@ fn run(preview: Preview) -> [Intent; 1] {
 }
 
 #[test]
-fn each_key_asks_what_would_happen_and_runs_exactly_that_once() {
+fn each_key_previews_its_operation_and_runs_it_exactly_once() {
     for (key, id, action) in [
         ("a", "4400", JobAction::Retry),
         ("x", "4800", JobAction::GiveUp),
@@ -84,7 +84,7 @@ fn each_key_asks_what_would_happen_and_runs_exactly_that_once() {
 }
 
 #[test]
-fn a_lease_is_released_by_its_job_and_a_live_one_needs_its_id_typed() {
+fn releasing_a_live_lease_needs_its_job_id_typed() {
     let mut app = busy();
     let shown = ask(&mut app, "3r", Some(("the job id", "4700")), 1);
     let which = Which::Job("4700".into());
@@ -98,7 +98,7 @@ fn a_lease_is_released_by_its_job_and_a_live_one_needs_its_id_typed() {
 }
 
 #[test]
-fn all_leases_of_a_worker_are_released_in_one_step_after_its_name_was_typed() {
+fn releasing_all_leases_of_a_worker_needs_its_name_typed() {
     let mut app = busy();
     let shown = ask(&mut app, "4r", Some(("the worker's name", "mail-worker-7")), 3);
     let only = JobMatch { workers: Some(vec!["mail-worker-7".into()]), live: true, ..JobMatch::default() };
@@ -122,7 +122,7 @@ fn a_paste_confirms_nothing() {
 }
 
 #[test]
-fn n_q_and_esc_leave_it() {
+fn n_q_and_esc_close_the_popup() {
     for key in [Key::Char('n'), Key::Char('q'), Key::Esc] {
         let mut app = busy();
         ask(&mut app, "3r", None, 1);
@@ -132,7 +132,7 @@ fn n_q_and_esc_leave_it() {
 }
 
 #[test]
-fn the_statement_is_behind_a_key_and_can_be_copied() {
+fn tab_shows_the_sql_and_ctrl_y_copies_it() {
     let mut app = busy();
     let shown = ask(&mut app, "3r", Some(("the job id", "4700")), 1);
     press(&mut app, Key::Tab);
@@ -141,7 +141,7 @@ fn the_statement_is_behind_a_key_and_can_be_copied() {
 }
 
 #[test]
-fn an_operation_on_many_jobs_tells_its_progress_and_can_be_stopped() {
+fn an_operation_on_many_jobs_shows_progress_and_can_be_stopped() {
     let mut app = busy();
     let shown = ask(&mut app, "R", None, 230);
     assert_eq!(keys(&mut app, "\n"), run(shown));
@@ -150,7 +150,7 @@ fn an_operation_on_many_jobs_tells_its_progress_and_can_be_stopped() {
     assert_eq!(press(&mut app, Key::Esc), [Intent::Stop]);
     act(&mut app, ended(false, "200 jobs released, stopped before the other 30"));
     assert!(matches!(popup(&app).phase, Phase::Over { ok: false, .. }));
-    // a second Esc closes it, even if the server doesn't answer
+    // A second Esc closes the popup, even if the server doesn't answer.
     let mut app = busy();
     ask(&mut app, "R", None, 230);
     keys(&mut app, "\n");
@@ -160,7 +160,7 @@ fn an_operation_on_many_jobs_tells_its_progress_and_can_be_stopped() {
 }
 
 #[test]
-fn a_refusal_and_nothing_to_do_are_said_and_cannot_be_confirmed() {
+fn a_refused_or_empty_operation_says_why_and_cannot_be_confirmed() {
     let mut app = busy();
     let mut nothing = preview(asked(&keys(&mut app, "R")), "0 expired leases", None, 0);
     nothing.refusal = Some("0 expired leases: nothing to release".into());
@@ -178,7 +178,7 @@ fn a_refusal_and_nothing_to_do_are_said_and_cannot_be_confirmed() {
 }
 
 #[test]
-fn a_connection_lost_while_it_asks_refuses_in_the_popup() {
+fn confirming_after_the_connection_is_lost_is_refused() {
     let mut app = busy();
     ask(&mut app, "3r", None, 1);
     let loss = ErrorDetails { sqlstate: None, message: "connection reset".into() };
@@ -190,14 +190,14 @@ fn a_connection_lost_while_it_asks_refuses_in_the_popup() {
 }
 
 #[test]
-fn all_jobs_means_those_of_the_type_and_filter_or_of_the_workers_on_the_screen() {
+fn a_bulk_operation_is_limited_to_the_shown_type_filter_or_workers() {
     let of = |app: &mut App, pressed: &str| match asked(&keys(app, pressed)) {
         Operation::Jobs { which: Which::All(only), .. } => only,
         other => panic!("{other:?}"),
     };
     let only = of(&mut on_job("4800"), "A");
     assert_eq!((only.job_type.as_deref(), only.error), (Some("key of mail.send"), None));
-    // the server would search the errors for an id
+    // A filter that matches a job id is refused: the server would look for it in the error texts.
     let mut by_id = on_job("4800");
     assert_eq!(keys(&mut by_id, "/4800\nA"), []);
     assert!(by_id.notice(end()).unwrap_or_default().contains("clear the filter"));
@@ -214,7 +214,7 @@ fn all_jobs_means_those_of_the_type_and_filter_or_of_the_workers_on_the_screen()
         let workers = names.map(|names| names.iter().map(|n| (*n).to_owned()).collect::<Vec<_>>());
         assert_eq!(of(&mut busy(), pressed), JobMatch { workers, ..JobMatch::default() }, "{pressed}");
     }
-    // a filter that nothing passes is no leave to free everything
+    // A filter that matches nothing must not release every lease.
     let mut app = busy();
     let intents = keys(&mut app, "3/zzzz\nR");
     assert!(matches!(intents[..], [Intent::Jobs { .. }]), "it only searches: {intents:?}");
@@ -222,7 +222,7 @@ fn all_jobs_means_those_of_the_type_and_filter_or_of_the_workers_on_the_screen()
 }
 
 #[test]
-fn a_job_in_another_state_is_refused_with_what_it_is_and_what_to_do() {
+fn a_job_in_the_wrong_state_is_refused_with_its_state_and_advice() {
     for (key, id, words) in [
         ("a", "4800", &["only a failed job", "ready"][..]),
         ("a", "4700", &["only a failed job", "running"]),
@@ -238,7 +238,7 @@ fn a_job_in_another_state_is_refused_with_what_it_is_and_what_to_do() {
 }
 
 #[test]
-fn the_same_keys_work_on_an_open_job_also_from_the_leases() {
+fn job_keys_work_in_a_job_opened_from_the_job_or_lease_list() {
     let mut app = on_job("4400");
     keys(&mut app, "\n");
     send(&mut app, END as f64, Event::Job(Box::new(detail_of("4400", END))));
@@ -251,7 +251,7 @@ fn the_same_keys_work_on_an_open_job_also_from_the_leases() {
 }
 
 #[test]
-fn elsewhere_the_keys_do_nothing() {
+fn job_keys_do_nothing_when_no_job_is_selected() {
     for screen in "1234567".chars() {
         for key in "axu".chars() {
             let mut app = busy();
@@ -263,7 +263,7 @@ fn elsewhere_the_keys_do_nothing() {
 }
 
 #[test]
-fn a_session_is_ended_after_its_pid_was_typed_and_the_server_s_answer_is_shown() {
+fn ending_a_session_needs_its_pid_typed_and_shows_the_result() {
     let mut app = busy();
     assert_eq!(keys(&mut app, "5K"), []);
     let shown = popup(&app).preview.clone().unwrap();
@@ -287,7 +287,7 @@ fn a_session_is_ended_after_its_pid_was_typed_and_the_server_s_answer_is_shown()
 }
 
 #[test]
-fn a_server_that_accepts_no_writes_still_ends_sessions() {
+fn a_standby_refuses_releases_but_allows_cancelling_a_query() {
     let mut app = busy();
     let mut standby = server();
     standby.role = Role::Standby;
@@ -320,7 +320,7 @@ fn a_job_that_was_opened_from_an_event_is_changed_in_its_own_queue() {
 }
 
 #[test]
-fn in_the_list_of_causes_a_release_is_still_a_release() {
+fn upper_r_releases_expired_leases_from_the_list_of_causes_too() {
     let mut app = busy();
     while app.list() != List::Causes {
         press(&mut app, Key::Tab);
@@ -331,7 +331,7 @@ fn in_the_list_of_causes_a_release_is_still_a_release() {
 }
 
 #[test]
-fn retrying_all_jobs_of_a_cause_heeds_the_filter() {
+fn retrying_all_jobs_of_a_cause_respects_the_filter() {
     let mut app = busy();
     keys(&mut app, "f\n");
     let cause = match &app.jobs_view().expect("jobs of a cause").query.cause {

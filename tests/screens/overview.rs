@@ -1,4 +1,4 @@
-//! Texts of the lines at the top and of the overview.
+//! The text of the header lines and of the overview.
 
 use pgwake::config::keys::Key;
 use pgwake::model::*;
@@ -32,7 +32,7 @@ fn locked() -> App {
 }
 
 #[test]
-fn a_problem_is_marked_on_the_tab_where_it_is_solved_and_its_keys_are_named() {
+fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     let mut app = locked();
     let shown = rows(&app, 120, END as f64);
     assert!(shown[1].contains("5 Sessions ✖") && !shown[1].contains("Workers ✖"), "{}", shown[1]);
@@ -41,7 +41,7 @@ fn a_problem_is_marked_on_the_tab_where_it_is_solved_and_its_keys_are_named() {
     press(&mut app, Key::Char('5'));
     let there = rows(&app, 120, END as f64);
     assert!(there[3].trim_start().starts_with("K end session"), "{}", there[3]);
-    // in a narrow terminal, only the current tab has its name
+    // In a narrow terminal, only the current tab shows its name.
     let narrow = &rows(&locked(), 60, END as f64)[1];
     assert!(narrow.contains("1 Overview  2  3  4  5 ✖"), "{narrow}");
 }
@@ -53,7 +53,7 @@ fn without_a_problem_there_is_no_line_of_keys() {
 }
 
 #[test]
-fn when_the_connection_is_lost_nothing_has_a_tick_from_that_moment_on() {
+fn ticks_disappear_as_soon_as_the_connection_is_lost() {
     let mut app = calm();
     assert!(rows(&app, 120, END as f64)[3].contains("✔ oldest ready"));
     let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
@@ -63,7 +63,7 @@ fn when_the_connection_is_lost_nothing_has_a_tick_from_that_moment_on() {
 }
 
 #[test]
-fn when_the_connection_is_lost_the_lanes_of_wake_ups_end() {
+fn the_wake_up_timeline_ends_when_the_connection_is_lost() {
     let mut app = calm();
     press(&mut app, Key::Char('6'));
     let lane = |app: &App, at: f64| {
@@ -79,7 +79,7 @@ fn when_the_connection_is_lost_the_lanes_of_wake_ups_end() {
 
 /// While no job waits, a low share of successful claims raises no alert.
 #[test]
-fn a_vital_sign_beyond_its_limit_has_no_tick_even_if_nothing_suffers() {
+fn a_vital_sign_beyond_its_limit_has_no_tick_even_without_an_alert() {
     let mut app = connected(setup());
     let mut s = flowing(END, 3.0, 3.0, 0);
     s.vitals.claim_success = Reading::exact(Some(0.589), s.taken_at);
@@ -91,7 +91,7 @@ fn a_vital_sign_beyond_its_limit_has_no_tick_even_if_nothing_suffers() {
 }
 
 #[test]
-fn without_a_server_nobody_knows_which_workers_are_dead() {
+fn no_worker_is_marked_dead_while_disconnected() {
     let mut app = lost();
     press(&mut app, Key::Char('6'));
     let shown = rows(&app, 120, END as f64 + 60.0).join("\n");

@@ -1,4 +1,4 @@
-//! How the screens look, text and styles. A picture that changed is looked at before it is accepted.
+//! Snapshots of the screens, text and styles. Look at a changed snapshot before you accept it.
 
 use std::fmt::Write;
 
@@ -14,7 +14,7 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::fixtures::*;
 
-/// The four sizes that every screen is made for.
+/// The four terminal sizes that every screen is designed for.
 const SIZES: [(u16, u16); 4] = [(60, 18), (80, 24), (120, 36), (200, 60)];
 
 fn buffer(app: &App, keys: &str, (width, height): (u16, u16), theme: &Theme) -> Buffer {
@@ -65,7 +65,7 @@ fn name(style: Style) -> String {
     words.join(" ")
 }
 
-/// `2:4-11 fg=114`: row, first and last column, style. Plain runs and blanks are left out.
+/// One line per styled run, such as `2:4-11 fg=114`: row, first and last column, style. Unstyled runs are left out.
 fn styles(buf: &Buffer) -> String {
     let mut out = String::new();
     for y in 0..buf.area.height {
@@ -92,13 +92,14 @@ fn picture(name: &str, app: &App, keys: &str, size: (u16, u16), theme: &Theme) {
     let buf = buffer(app, keys, size, theme);
     let at = format!("{name}_{}x{}", size.0, size.1);
     insta::assert_snapshot!(format!("{at}_text"), text(&buf));
-    // the styles follow from the parts, not from the size: one size tells them all
+    // Styles don't depend on the size, so one size is enough.
     if size == (80, 24) {
         insta::assert_snapshot!(format!("{at}_styles"), styles(&buf));
     }
 }
 
-/// One file for all sizes; the styles follow from the parts, so one size tells them all.
+/// Takes one snapshot with the text at every size. Styles don't depend on the size, so only those of 80x24 are
+/// included.
 fn pictures(name: &str, app: &App, keys: &str) {
     let mut out = String::new();
     for size in SIZES {
@@ -108,7 +109,7 @@ fn pictures(name: &str, app: &App, keys: &str) {
     insta::assert_snapshot!(name, out);
 }
 
-/// A screen in every state.
+/// Takes snapshots of the screen that `keys` opens, in every state of the queue.
 fn in_every_state(name: &str, keys: &str) {
     for (state, app) in [
         ("empty", empty()),
@@ -170,7 +171,7 @@ fn events() {
     in_every_state("events", "7");
 }
 
-/// The jobs of the first type, as the server answered.
+/// The job list of the first type, after the server has answered.
 fn looking() -> App {
     let mut app = busy();
     press(&mut app, Key::Char('2'));
@@ -196,7 +197,7 @@ fn jobs() {
     assert!(hidden.contains("payload     hidden") && !hidden.contains("someone@example.com"));
 }
 
-/// Opens the popup of an operation, and answers its question.
+/// Opens an operation's popup and delivers the preview it asks for.
 fn ask(app: &mut App, keys: &str, target: &str, typing: Option<(&str, &str)>, jobs: usize) {
     let intents: Vec<Intent> = keys.chars().flat_map(|c| press(app, Key::Char(c))).collect();
     let preview = preview(asked(&intents), target, typing, jobs);
@@ -242,18 +243,18 @@ fn details_of_a_worker_and_of_a_session() {
 }
 
 #[test]
-fn filters_and_orders_are_told() {
+fn the_filter_and_the_sort_order_are_shown() {
     picture("filter_typing", &busy(), "3/er-4", (80, 24), &dark());
     picture("filter_without_match", &busy(), "3/zzz\n", (80, 24), &dark());
     picture("sorted", &busy(), "3ssS", (80, 24), &dark());
 }
 
 #[test]
-fn the_past_is_told_loudly() {
+fn a_view_of_the_past_is_clearly_marked() {
     picture("past", &busy(), "{{", (120, 36), &dark());
     picture("past_small", &busy(), "{{", (60, 18), &dark());
     picture("past_wakeups", &busy(), "6[[", (80, 24), &dark());
-    // half a minute without an answer is a gap, and the step over it says so
+    // Half a minute without samples is a gap, and the screen says so when you step over it.
     picture("past_gap", &busy(), "{{[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[", (120, 36), &dark());
 }
 
@@ -284,7 +285,7 @@ fn a_frozen_and_a_read_only_screen_say_so() {
 }
 
 #[test]
-fn without_colour_and_in_ascii_everything_is_still_said() {
+fn no_colour_ascii_and_the_light_theme_lose_no_information() {
     picture("no_colour", &busy(), "", (80, 24), &dark().without_colour().unwrap());
     picture("ascii", &busy(), "", (80, 24), &dark().with_ascii(true));
     picture("ascii_hostile", &hostile(), "3", (80, 24), &dark().with_ascii(true));

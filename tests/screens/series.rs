@@ -55,7 +55,7 @@ fn the_history_is_bounded() {
 }
 
 #[test]
-fn an_hour_ago_is_still_there_and_its_gaps_are_gaps() {
+fn an_hour_of_history_is_kept_with_its_gaps() {
     let mut s = Series::default();
     for t in (0..3600).filter(|t| !(100..160).contains(t)) {
         s.push(&sample(Reading::exact((t % 5) as f64, AT)), None, secs(t));
@@ -66,7 +66,7 @@ fn an_hour_ago_is_still_there_and_its_gaps_are_gaps() {
         "11111111111000001111"
     );
     assert_eq!(got[3], Some(2.0));
-    // the sample of second 99 stands for two and a half seconds, then nothing is known
+    // The sample at second 99 counts for 2.5 seconds. After that the chart has a gap.
     assert_eq!(done(&s, 5, 1, 103), [Some(4.0), Some(4.0), Some(4.0), None, None]);
     s.forget_after(secs(99));
     assert_eq!(s.columns(Curve::Done, 1, secs(10), secs(120)), [None]);

@@ -1,4 +1,4 @@
-//! No size breaks the screen.
+//! No terminal size breaks the screen.
 
 use std::sync::OnceLock;
 
@@ -68,7 +68,7 @@ fn apps() -> &'static [App] {
                 for c in keys.chars() {
                     press(&mut app, if c == '\n' { Key::Enter } else { Key::Char(c) });
                 }
-                // what a look asked for arrives
+                // Deliver the job list, in case the keys asked for it.
                 send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
                 all.push(app.clone());
                 if keys == "2\n" {
@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn every_screen_and_dialog_is_whole_at_the_sizes_that_matter() {
+fn every_screen_and_dialog_has_a_last_line_at_the_standard_sizes() {
     let theme = Theme::load("dark").unwrap();
     for app in apps() {
         for (width, height) in [(60, 18), (80, 24), (120, 36), (200, 60)] {

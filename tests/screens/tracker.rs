@@ -1,4 +1,4 @@
-//! Alerts of several queues without a dashboard, as `status` and `metrics` have them.
+//! Alert tracking for several queues without a dashboard, as `status` and `metrics` use it.
 
 use chrono::{DateTime, TimeDelta};
 use pgwake::config::Thresholds;
@@ -12,14 +12,14 @@ fn blocked(t: i64) -> Sample {
     s
 }
 
-/// The second at which it fires, of samples taken at these.
+/// Takes a sample at each of `times`, and returns the second at which an alert first fires.
 fn fires(times: &[i64]) -> Option<i64> {
     let mut tracker = Tracker::new(Thresholds::default(), 30.0);
     times.iter().copied().find(|t| tracker.observe(&blocked(*t), None).iter().any(|c| c.fired))
 }
 
 #[test]
-fn what_lay_in_a_gap_is_no_time_in_the_condition() {
+fn a_gap_between_samples_does_not_count_towards_an_alert() {
     assert_eq!(fires(&[0, 1, 2, 3, 4, 5, 6]), Some(5));
     assert_eq!(fires(&[0, 60, 61, 62, 63, 64, 65, 66]), Some(65), "a minute that nobody saw");
     assert_eq!(fires(&[100, 0, 1, 2, 3, 4, 5]), Some(5), "a clock that went back");

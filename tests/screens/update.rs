@@ -1,4 +1,4 @@
-//! What keys and events make of the state.
+//! How keys and events change the dashboard's state.
 
 use pgwake::config::keys::Key;
 use pgwake::model::*;
@@ -17,7 +17,7 @@ fn notice(app: &App) -> &str {
     app.notice(end()).unwrap_or_default()
 }
 
-/// The busy queue one second later, with these leases.
+/// Delivers the next sample, with these leases.
 fn next(app: &mut App, leases: Vec<Lease>) {
     let mut s = flowing(END, 3.0, 3.0, 1);
     hold(&mut s, leases, &[]);
@@ -25,7 +25,7 @@ fn next(app: &mut App, leases: Vec<Lease>) {
 }
 
 #[test]
-fn q_and_ctrl_c_leave_and_ctrl_c_leaves_from_any_dialog() {
+fn q_quits_and_ctrl_c_quits_even_from_a_dialog() {
     let mut app = busy();
     assert_eq!(press(&mut app, Key::Char('q')), [Intent::Quit]);
     assert!(app.is_quitting());
@@ -129,7 +129,7 @@ fn the_same_id_under_a_new_token_is_another_lease() {
 }
 
 #[test]
-fn actions_are_refused_with_a_reason_where_they_cannot_be_done() {
+fn unavailable_actions_are_refused_with_a_reason() {
     let mut read_only = setup();
     read_only.read_only = Some("--read-only".into());
     let mut standby = server();
@@ -209,7 +209,7 @@ fn with_a_handler_w_asks_starts_and_stops() {
 }
 
 #[test]
-fn what_would_be_run_for_real_is_shown_before_it_is_started() {
+fn a_real_command_is_shown_before_the_worker_starts() {
     let mut with = setup();
     with.worker = WorkerSetup::Available { handler: "exec".into() };
     with.runs = Some("./job --flag".into());
@@ -221,7 +221,7 @@ fn what_would_be_run_for_real_is_shown_before_it_is_started() {
 }
 
 #[test]
-fn faults_are_there_in_the_demo_only() {
+fn faults_are_offered_only_in_the_demo() {
     let mut app = calm();
     keys(&mut app, "F");
     assert!(app.dialog().is_none());
@@ -229,7 +229,7 @@ fn faults_are_there_in_the_demo_only() {
     keys(&mut app, "F");
     press(&mut app, Key::Down);
     assert_eq!(press(&mut app, Key::Enter), [Intent::Fault(Fault::FreezeListener)]);
-    // Each line has a key of its own, also beyond the ninth.
+    // Each fault has its own key, even after the ninth.
     for (key, fault) in "123456789abcdefghi".chars().zip(Fault::ALL) {
         keys(&mut app, "F");
         assert_eq!(press(&mut app, Key::Char(key)), [Intent::Fault(fault)]);
@@ -240,7 +240,7 @@ fn faults_are_there_in_the_demo_only() {
 }
 
 #[test]
-fn a_frozen_picture_stays_while_samples_go_on() {
+fn a_frozen_screen_does_not_change_when_samples_arrive() {
     let mut app = calm();
     keys(&mut app, " ");
     let before = app.sample().unwrap().clone();
@@ -257,7 +257,7 @@ fn a_frozen_picture_stays_while_samples_go_on() {
 }
 
 #[test]
-fn the_next_queue_is_shown_and_told_apart() {
+fn p_switches_to_the_next_queue_without_mixing_their_samples() {
     let mut app = calm();
     assert_eq!(app.queue().unwrap().name, "jobs");
     keys(&mut app, "p");
@@ -268,7 +268,7 @@ fn the_next_queue_is_shown_and_told_apart() {
 }
 
 #[test]
-fn the_server_s_clock_goes_on_between_samples_and_the_client_s_does_not_count() {
+fn server_time_advances_between_samples_and_ignores_the_wall_clock() {
     let app = calm();
     let taken = app.sample().unwrap().taken_at;
     let mut now = now_at(END as f64 + 2.0);
@@ -277,14 +277,14 @@ fn the_server_s_clock_goes_on_between_samples_and_the_client_s_does_not_count() 
 }
 
 #[test]
-fn the_listener_s_loss_keeps_its_first_moment_through_every_retry() {
+fn retries_do_not_reset_the_time_the_listener_was_lost() {
     let app = lost();
     let ListenState::Down { since, .. } = &app.live().listen else { panic!("not down") };
     assert_eq!(since.as_secs_f64(), 270.5);
 }
 
 #[test]
-fn the_log_follows_the_newest_until_somebody_moves() {
+fn the_log_follows_the_newest_line_until_the_cursor_moves() {
     let mut app = busy();
     let note = |text: &str| Event::Note(Note { warn: false, text: text.into() });
     keys(&mut app, "7");
@@ -303,7 +303,7 @@ fn the_log_follows_the_newest_until_somebody_moves() {
 }
 
 #[test]
-fn a_filter_is_typed_kept_and_cleared_and_the_cursor_stays_on_its_row() {
+fn a_filter_keeps_the_selection_and_lasts_until_esc() {
     let mut app = busy();
     keys(&mut app, "3jjj/er-4");
     assert!(app.is_typing());
@@ -311,7 +311,7 @@ fn a_filter_is_typed_kept_and_cleared_and_the_cursor_stays_on_its_row() {
     assert!(app.table(List::Leases).selection.key().is_some(), "4741 matches and stays selected");
     press(&mut app, Key::Enter);
     assert!(!app.is_typing());
-    // letters are keys again; the filter stays through samples and through other screens
+    // Letters act as keys again. The filter survives new samples and a visit to another screen.
     next(&mut app, vec![lease(END, 1, "mail-worker-4", 1, 60), lease(END, 2, "w-9", 1, 60)]);
     keys(&mut app, "13");
     assert_eq!(app.leases().iter().map(|l| l.id.as_str()).collect::<Vec<_>>(), ["1"]);
@@ -322,7 +322,7 @@ fn a_filter_is_typed_kept_and_cleared_and_the_cursor_stays_on_its_row() {
 }
 
 #[test]
-fn letters_that_are_keys_are_letters_while_a_filter_is_typed() {
+fn keys_are_plain_text_while_a_filter_is_typed() {
     let mut app = busy();
     assert_eq!(keys(&mut app, "3/qrRn"), []);
     assert!(!app.is_quitting() && app.dialog().is_none());
@@ -336,9 +336,9 @@ fn letters_that_are_keys_are_letters_while_a_filter_is_typed() {
 }
 
 #[test]
-fn an_order_holds_through_samples_and_a_release_takes_what_the_cursor_is_on() {
+fn the_sort_order_and_the_selected_lease_survive_new_samples() {
     let mut app = busy();
-    // by job, turned round
+    // Sort by job id, descending.
     keys(&mut app, "3sS");
     let ids: Vec<&str> = app.leases().iter().map(|l| l.id.as_str()).collect();
     assert!(ids.windows(2).all(|w| w[0].parse::<u64>().unwrap() > w[1].parse().unwrap()), "{ids:?}");
@@ -380,7 +380,7 @@ fn every_screen_keeps_its_cursor_and_its_scroll() {
 }
 
 #[test]
-fn a_silent_worker_with_expired_leases_leads_and_a_holder_without_reports_is_there() {
+fn a_worker_with_expired_leases_is_first_and_unreported_ones_are_listed() {
     let app = busy();
     let first = app.workers()[0];
     assert_eq!(first.name, "mail-worker-7");
@@ -389,7 +389,7 @@ fn a_silent_worker_with_expired_leases_leads_and_a_holder_without_reports_is_the
 }
 
 #[test]
-fn enter_on_a_worker_opens_it_and_again_its_leases() {
+fn enter_opens_a_worker_and_a_second_enter_shows_its_leases() {
     let mut app = busy();
     keys(&mut app, "4");
     press(&mut app, Key::Enter);
@@ -399,7 +399,7 @@ fn enter_on_a_worker_opens_it_and_again_its_leases() {
 }
 
 #[test]
-fn types_are_looked_into_and_jobs_opened_with_the_payload_only_when_asked() {
+fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     let mut app = busy();
     keys(&mut app, "2");
     let query = JobQuery::of_type("key of mail.send");
@@ -450,7 +450,7 @@ fn a_key_that_works_elsewhere_says_where() {
 }
 
 #[test]
-fn an_answer_to_a_look_that_was_left_changes_nothing() {
+fn a_late_answer_for_a_closed_job_list_changes_nothing() {
     let mut app = busy();
     keys(&mut app, "2");
     press(&mut app, Key::Enter);
@@ -461,7 +461,7 @@ fn an_answer_to_a_look_that_was_left_changes_nothing() {
 }
 
 #[test]
-fn jobs_that_are_looked_at_keep_the_pace_of_the_slow_lane() {
+fn an_open_job_list_reloads_with_each_slow_pass() {
     let mut app = busy();
     keys(&mut app, "2");
     let ask = press(&mut app, Key::Enter);
@@ -472,7 +472,7 @@ fn jobs_that_are_looked_at_keep_the_pace_of_the_slow_lane() {
 }
 
 #[test]
-fn without_a_server_a_look_is_refused_with_the_reason() {
+fn opening_a_job_list_while_disconnected_is_refused_with_the_reason() {
     let mut app = lost();
     keys(&mut app, "2");
     assert_eq!(press(&mut app, Key::Enter), []);
@@ -490,7 +490,7 @@ fn time_steps_back_from_sample_to_sample_and_forward_to_now() {
     keys(&mut app, "{");
     assert!((one - 75..=one - 60).contains(&shown(&app)), "{}", shown(&app));
     assert!(!app.is_stale(end()), "the past is not old in itself");
-    // what goes on meanwhile does not disturb it
+    // New samples don't change the view of the past.
     let before = shown(&app);
     send(&mut app, END as f64 + 1.0, Event::Sample(Box::new(quiet(END + 1))));
     assert_eq!(shown(&app), before);
@@ -505,7 +505,7 @@ fn time_steps_back_from_sample_to_sample_and_forward_to_now() {
 }
 
 #[test]
-fn the_past_ends_with_a_word() {
+fn stepping_back_past_the_oldest_sample_shows_a_notice() {
     let mut app = busy();
     for _ in 0..7 {
         keys(&mut app, "{");
@@ -569,7 +569,7 @@ fn plus_and_minus_change_the_interval_within_its_bounds() {
 }
 
 #[test]
-fn a_silent_worker_without_leases_is_last_and_not_counted_and_later_not_listed() {
+fn a_silent_worker_without_leases_is_listed_last_and_later_dropped() {
     let mut app = calm();
     let mut s = flowing(END, 3.0, 3.0, 1);
     let workers =

@@ -1,5 +1,5 @@
-//! What is left to look at when a promise is broken: what each run of the handler wrote down outside the database, the
-//! logs of the workers and of the server, and what the witness saw.
+//! Evidence for debugging a broken promise: the handlers' traces, which are kept outside the database, the logs of the
+//! workers and the server, and the witness's records.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -11,29 +11,29 @@ use tokio_postgres::Client;
 
 use super::report::Report;
 
-/// Tells the workers, and through them the handlers, the folder.
+/// Environment variable with the evidence folder. Handlers inherit it from their worker.
 pub const FOLDER: &str = "SOAK_EVIDENCE";
-/// Tells the handlers whose they are.
+/// Environment variable with the name of the worker that runs a handler.
 pub const WORKER: &str = "SOAK_WORKER";
 /// The file that all handlers write to.
 const RUNS: &str = "runs";
-/// How much of a log is shown, before and after.
+/// How much of each log is shown before a job's first event and after its last.
 const AROUND: Duration = Duration::from_secs(12);
-/// Jobs that are gone into.
+/// The maximum number of jobs to show evidence for.
 const JOBS: usize = 3;
 
 fn stamp(at: DateTime<Utc>) -> String {
     at.format("%Y-%m-%d %H:%M:%S%.3f").to_string()
 }
 
-/// What one run of the handler writes down: a line at a time, which a file opened to append takes whole.
+/// The trace of one handler run. Each line is a single append, so lines of concurrent handlers don't get mixed up.
 pub struct Trace {
     file: Option<File>,
     who: String,
 }
 
 impl Trace {
-    /// Of this process, on that job.
+    /// Starts the trace of this process for one attempt of a job.
     pub fn new(job: i64, attempt: i32) -> Self {
         let folder = std::env::var_os(FOLDER).map(PathBuf::from);
         let file =
@@ -45,7 +45,7 @@ impl Trace {
         }
     }
 
-    /// One line, with the time.
+    /// Appends a line with a timestamp.
     pub fn note(&self, what: &str) {
         let line = format!("{} {}: {what}\n", stamp(Utc::now()), self.who);
         if let Some(mut file) = self.file.as_ref() {
@@ -54,15 +54,15 @@ impl Trace {
     }
 }
 
-/// Where it all is.
+/// The locations of the evidence.
 pub struct Evidence {
-    /// With the handlers' file, a log of each worker by its name, and its diagnostics in a folder below.
+    /// Holds the handlers' traces, one log named after each worker, and subfolders with the workers' diagnostics.
     pub folder: PathBuf,
     pub server_log: PathBuf,
 }
 
 impl Evidence {
-    /// Everything about the jobs that a promise was broken for.
+    /// Adds a timeline to the report for the first few jobs with a broken promise.
     pub async fn tell(&self, client: &Client, jobs: &[i64], report: &mut Report) {
         for job in jobs.iter().take(JOBS) {
             let mut lines = vec![format!("job {job}")];
@@ -86,7 +86,7 @@ impl Evidence {
         text.lines().filter(|line| line.contains(&mark)).map(|line| format!("{line} [run]")).collect()
     }
 
-    /// Of all workers and the server: who held the job is among them, and who took it.
+    /// Log lines of the server and of all workers, since any of them may have held or taken over the job.
     fn logs(&self, from: DateTime<Utc>, to: DateTime<Utc>) -> Vec<String> {
         let workers = std::fs::read_dir(&self.folder).into_iter().flatten().flatten();
         let workers = workers.map(|entry| entry.path()).filter(|path| is_worker(path));
@@ -107,7 +107,7 @@ fn is_worker(path: &Path) -> bool {
     path.is_file() && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("soak-"))
 }
 
-/// The time that a line of any of the logs begins with. The server's zone is set to UTC.
+/// Parses the timestamp at the start of a log line. All logs use UTC, including the server's.
 fn time_of(line: &str) -> Option<DateTime<Utc>> {
     let text = line.get(..23)?.replace('T', " ");
     let time = chrono::NaiveDateTime::parse_from_str(&text, "%Y-%m-%d %H:%M:%S%.3f").ok()?;
@@ -124,7 +124,7 @@ fn lines_of(path: &Path, from: DateTime<Utc>, to: DateTime<Utc>) -> Vec<String> 
         .collect()
 }
 
-/// The job as the witness and as the queue know it.
+/// The witness's records of a job, and the job's row in the queue.
 async fn witnessed(client: &Client, job: i64) -> Vec<String> {
     let time = "to_char(at at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS')";
     let sql = format!(

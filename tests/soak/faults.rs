@@ -1,4 +1,4 @@
-//! The faults: drawn from a seed, one of each kind before any comes again.
+//! The faults. A seed shuffles them, and each round injects every kind before the next round starts.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use super::report::{Trouble, say};
 use super::scene::{Scene, connect_once};
 use super::watch::{Dashboard, SIZES, heads};
 
-/// What is broken.
+/// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     ListenerEnded,
@@ -72,12 +72,12 @@ impl Fault {
 
 /// The pause between two faults, in milliseconds.
 const PAUSE: std::ops::Range<u64> = 800..3_500;
-/// A server that was away for this long is missed by the dashboard.
+/// The dashboard must notice within this time that the server is down.
 const MISSED: Duration = Duration::from_secs(3);
-/// Jobs of a burst.
+/// The number of jobs in a burst.
 const BURST: usize = 40;
 
-/// Who breaks things, and keeps what lasts.
+/// Injects faults, and tracks those that continue in the background.
 pub struct Breaker {
     pub scene: Scene,
     pub fleet: Fleet,
@@ -90,7 +90,7 @@ pub struct Breaker {
 }
 
 impl Breaker {
-    /// Breaks things until that moment, then waits for what lasts.
+    /// Injects faults until the deadline, then waits for those that are still active.
     pub async fn run(&mut self, until: Instant) {
         let mut deck = Vec::new();
         loop {
@@ -100,7 +100,7 @@ impl Breaker {
             }
             if deck.is_empty() {
                 deck = Fault::ALL.to_vec();
-                // The fence is tried by those who come back late: twice as often.
+                // Freeze twice per round: a worker that resumes after its lease has expired is what tests fencing.
                 deck.push(Fault::WorkerFrozen);
                 self.rng.shuffle(&mut deck);
             }
@@ -116,10 +116,10 @@ impl Breaker {
         }
     }
 
-    /// Injects one, of a size between 0 and 1, on one of those that there are.
+    /// Injects one fault and describes it. `size` (0 to 1) scales its duration, and `which` picks its target.
     async fn inject(&mut self, fault: Fault, size: f64, which: usize) -> String {
         let lasts = |from: f64, to: f64| Duration::from_secs_f64(from + (to - from) * size);
-        // The first is never killed: its memory is watched.
+        // The first worker is never killed, because its memory use is tracked.
         let mortal = 1 + which % (WORKERS - 1);
         match fault {
             Fault::ListenerEnded => {
@@ -136,7 +136,7 @@ impl Breaker {
                 format!("worker {mortal}")
             }
             Fault::WorkerFrozen => {
-                // One that holds a job which another will still have in hand when it goes on.
+                // Prefer a worker with a long job, which another worker will still be running when this one resumes.
                 let at = self.busy(|_| true).await.unwrap_or(which % WORKERS);
                 let lasts = LEASE + lasts(1.0, 5.0);
                 let (fleet, generation) = (self.fleet.clone(), self.fleet.freeze(at));
@@ -182,7 +182,7 @@ impl Breaker {
             Fault::Burst => self.burst().await,
             Fault::KeysPressed => keys::press(&self.dashboard, which).await,
             Fault::Resized => {
-                // Through one that has no room for anything.
+                // First shrink the terminal until nothing fits.
                 self.dashboard.resize((10, 3));
                 sleep(lasts(0.1, 0.5)).await;
                 let size = SIZES[which % SIZES.len()];
@@ -196,14 +196,15 @@ impl Breaker {
         }
     }
 
-    /// Another worker works beside the fleet for a while.
+    /// Runs an extra worker for a while.
     fn visit(&mut self, is_far: bool, end: End, lasts: Duration) -> String {
         let (scene, fleet) = (self.scene.clone(), self.fleet.clone());
         self.lasting.spawn(async move { guest::visit(&scene, &fleet, is_far, end, lasts).await });
         format!("a worker of {lasts:.1?}")
     }
 
-    /// Releases what is expired, from the command line: it may find the table locked, which is said in one line.
+    /// Releases expired leases from the command line. The table may be locked, in which case the error must be one
+    /// line.
     async fn release(&self) -> String {
         let conninfo = self.scene.conninfo.clone();
         let run = move || {
@@ -216,14 +217,14 @@ impl Breaker {
         format!("exit code {}, {}", ran.code, (ran.out + &ran.err).trim())
     }
 
-    /// One of the listen sessions.
+    /// The pid of one of the LISTEN sessions.
     async fn listener(&self, which: usize) -> Option<i32> {
         let sql = "select pid from pg_stat_activity where application_name = 'pgwake/listen' order by pid";
         let rows = self.scene.hand().await.query(sql, &[]).await.ok()?;
         (!rows.is_empty()).then(|| rows[which % rows.len()].get(0))
     }
 
-    /// A worker that holds jobs, long ones rather than others.
+    /// Finds a worker with running jobs, preferably long ones.
     async fn busy(&self, may: impl Fn(usize) -> bool) -> Option<usize> {
         let sql = "select split_part(locked_by, '-', 2)::int from pgwake.jobs where status = 'running'
                    order by job_type = 'long' desc, run_at desc";
@@ -242,7 +243,7 @@ impl Breaker {
         self.scene.hand().await.query_one(&sql, &[]).await.map_or(0, |row| row.get(0))
     }
 
-    /// Stops the server for a while. A dashboard that does not say so by then lies.
+    /// Stops the server for a while. If the outage outlasts [`MISSED`], the dashboard must show it.
     async fn restart(&self, how: Halt, lasts: Duration) -> String {
         self.scene.server(move |server| server.stop_only(how)).await.unwrap();
         if lasts > MISSED {
@@ -269,18 +270,18 @@ impl Breaker {
         let scene = self.scene.clone();
         self.lasting.spawn(async move {
             sleep(lasts).await;
-            // It may have ended meanwhile, with the server.
+            // A server restart may have ended the backend in the meantime.
             let _ = scene.server(move |server| server.thaw_backend(pid)).await;
         });
         format!("pid {pid} for {lasts:.1?}")
     }
 
-    /// A session that does something and then sits there.
+    /// Runs statements in a new session, then leaves it idle for `lasts`.
     fn hold(&mut self, before: &'static str, sql: &'static str, lasts: Duration) -> String {
         let scene = self.scene.clone();
         self.lasting.spawn(async move {
             let client = scene.hand().await;
-            // The server may go away under it; then it holds nothing any more.
+            // Ignore errors: the server may stop at any time, and then the session just holds nothing.
             let _ = client.batch_execute("set lock_timeout = '10s'").await;
             let _ = client.batch_execute(before).await;
             let _ = client.batch_execute(sql).await;
@@ -289,7 +290,7 @@ impl Breaker {
         format!("for {lasts:.1?}")
     }
 
-    /// Takes every connection that there is, and ends all of pgwake's, which cannot come back for a while.
+    /// Takes all free connection slots and ends pgwake's sessions, so they can't reconnect for a while.
     async fn fill_slots(&self, lasts: Duration) -> String {
         let first = self.scene.hand().await;
         let mut all = Vec::new();

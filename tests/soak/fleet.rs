@@ -1,4 +1,4 @@
-//! The workers: real processes, each started again when it has ended, as a service manager does.
+//! The workers. They are real processes, and are restarted when they exit, as under a service manager.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -15,21 +15,21 @@ use super::evidence;
 use super::report::Trouble;
 use super::scene::{CONNINFO, Scene};
 
-/// How many there are. The first one is never killed, so that its memory can be watched.
+/// The number of workers. The first one is never killed, so its memory use can be tracked.
 pub const WORKERS: usize = 3;
-/// Jobs outlive it, and so do stops.
+/// Short enough to expire while a worker is frozen. Long jobs have to renew it.
 pub const LEASE: Duration = Duration::from_secs(4);
-/// What jobs in hand may take to end.
+/// How long running jobs may take to finish when their worker stops.
 const GRACE: Duration = Duration::from_secs(2);
-/// The grace time, and what a busy machine and a server that is away add to it.
+/// Time limit for a worker to exit: the grace period, plus slack for a busy machine or a server that is down.
 const LEAVE_WITHIN: Duration = Duration::from_secs(30);
-/// A worker that could not start is tried again after this.
+/// The delay before a worker that failed to start is started again.
 const AGAIN: Duration = Duration::from_millis(300);
 
-/// Short delays, so that poison is at its end soon.
+/// Short backoff, so that poison jobs use up their attempts quickly.
 const CONFIG: &str = "[worker]\nbackoff = \"300ms\"\nbackoff_max = \"2s\"\n";
 
-/// A process.
+/// One worker process.
 pub struct Member {
     child: Child,
     generation: u32,
@@ -41,7 +41,7 @@ impl Member {
         std::fs::read_to_string(&self.log).is_ok_and(|log| log.contains(" started"))
     }
 
-    /// Not waited for yet, so the number is still its own.
+    /// Sends a signal. The child hasn't been reaped yet, so its pid can't have been reused.
     fn signal(&self, signal: Signal) {
         let pid = Pid::from_raw(i32::try_from(self.child.id()).unwrap()).unwrap();
         let _ = kill_process(pid, signal);
@@ -53,7 +53,7 @@ impl Member {
     }
 }
 
-/// All of them.
+/// All worker processes.
 #[derive(Clone)]
 pub struct Fleet {
     scene: Scene,
@@ -104,7 +104,7 @@ impl Fleet {
         (args, env)
     }
 
-    /// Name, arguments and environment of a worker that a person runs by hand.
+    /// Name, arguments and environment of an extra worker that a user starts by hand.
     pub fn guest(&self, conninfo: &str) -> (String, Vec<String>, Vec<(&'static str, String)>) {
         let name = format!("soak-{WORKERS}-{}", self.guests.fetch_add(1, Ordering::Relaxed));
         let (args, env) = self.work(conninfo, &name);
@@ -130,18 +130,18 @@ impl Fleet {
         Member { child, generation, log }
     }
 
-    /// The workers' logs, and what handlers wrote down.
+    /// The folder with the workers' logs and the handlers' traces.
     pub fn folder(&self) -> PathBuf {
         self.folder.path().to_owned()
     }
 
-    /// The processes, by their places.
+    /// The process ids, in the order of the workers' indexes.
     pub fn pids(&self) -> Vec<u32> {
         self.members.lock().unwrap().iter().map(|m| m.child.id()).collect()
     }
 
-    /// Starts again what has ended, for as long as it is polled. One that could not start, because the server was away
-    /// or full, may end; one that had started may not.
+    /// Restarts workers that have exited, until this future is dropped. A worker may exit if it couldn't start because
+    /// the server was down or out of connections. Exiting after a successful start breaks a promise.
     pub async fn look_after(&self) {
         loop {
             {
@@ -159,7 +159,7 @@ impl Fleet {
         }
     }
 
-    /// Kills one (SIGKILL) and starts it again.
+    /// Kills a worker (SIGKILL) and restarts it.
     pub fn kill(&self, at: usize) {
         let mut members = self.members.lock().unwrap();
         let member = &mut members[at];
@@ -168,14 +168,14 @@ impl Fleet {
         *member = self.spawn(at, member.generation + 1);
     }
 
-    /// Stops one in its tracks (SIGSTOP); gives what [`Fleet::go_on`] wants to know.
+    /// Freezes a worker (SIGSTOP). Returns its generation, for [`Fleet::go_on`].
     pub fn freeze(&self, at: usize) -> u32 {
         let members = self.members.lock().unwrap();
         members[at].signal(Signal::STOP);
         members[at].generation
     }
 
-    /// Lets it go on, if it is still the same.
+    /// Resumes a frozen worker, unless it has been replaced since.
     pub fn go_on(&self, at: usize, generation: u32) {
         let members = self.members.lock().unwrap();
         if members[at].generation == generation {
@@ -183,7 +183,8 @@ impl Fleet {
         }
     }
 
-    /// Puts another one in the place of one that is to leave; none when that one has hardly come.
+    /// Starts a replacement and returns the old worker, which is still running. Does nothing if the old worker hasn't
+    /// finished starting.
     pub fn replace(&self, at: usize) -> Option<Member> {
         let mut members = self.members.lock().unwrap();
         if !members[at].started() {
@@ -193,7 +194,7 @@ impl Fleet {
         Some(std::mem::replace(&mut members[at], next))
     }
 
-    /// Asks one to leave (SIGTERM), and waits for its end.
+    /// Stops a worker gracefully (SIGTERM) and waits for it to exit.
     pub async fn left(&self, mut member: Member) {
         member.signal(Signal::TERM);
         member.signal(Signal::CONT);
@@ -213,7 +214,7 @@ impl Fleet {
         }
     }
 
-    /// Asks all to leave, and gives the longest time that one took, ever.
+    /// Stops all workers gracefully. Returns the longest time that any worker took to exit during the whole test.
     pub async fn stop(&self) -> Duration {
         let members = std::mem::take(&mut *self.members.lock().unwrap());
         futures_util::future::join_all(members.into_iter().map(|m| self.left(m))).await;

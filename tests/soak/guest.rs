@@ -1,5 +1,5 @@
-//! Workers that a person runs by hand for a while: over a slow link, or in a terminal that closes or that Ctrl-Z gives
-//! back to the shell.
+//! Extra workers that a user runs by hand for a while: over a slow link, in a terminal that gets closed, or suspended
+//! with Ctrl-Z.
 
 use std::time::{Duration, Instant};
 
@@ -8,20 +8,20 @@ use super::program::Screen;
 use super::proxy::Link;
 use super::scene::Scene;
 
-/// A modem's bandwidth, in bytes a second.
+/// A modem's bandwidth, in bytes per second.
 const SLOW: f64 = 10_000.0;
 const START_WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// By Ctrl-C.
+    /// Stopped with Ctrl-C.
     Interrupted,
     TerminalClosed,
-    /// By Ctrl-C, after Ctrl-Z and `fg`.
+    /// Suspended with Ctrl-Z, resumed with `fg`, then stopped with Ctrl-C.
     Resumed,
 }
 
-/// Runs a worker for a while and ends it.
+/// Runs a worker for a while, then stops it in the way that `end` says.
 pub async fn visit(scene: &Scene, fleet: &Fleet, is_far: bool, end: End, lasts: Duration) {
     let link = if is_far { Some(Link::to(scene.socket(), SLOW).await) } else { None };
     let conninfo = link.as_ref().map_or_else(|| scene.conninfo.clone(), |link| link.conninfo("soak"));
@@ -29,7 +29,7 @@ pub async fn visit(scene: &Scene, fleet: &Fleet, is_far: bool, end: End, lasts: 
     let (fleet, log) = (fleet.clone(), fleet.folder().join(&name));
     let visit = tokio::task::spawn_blocking(move || {
         let args: Vec<String> = args.iter().map(|a| format!("'{a}'")).collect();
-        // a shell that closes with its terminal would leave its jobs to the kernel, so only Ctrl-Z gets one
+        // Only Ctrl-Z needs a shell. If a shell exited with its terminal, the kernel would deal with its jobs.
         let script = match end {
             End::Resumed => "set -m; \"$PGWAKE\" ARGS; echo STOPPED; read x; fg; echo OVER",
             End::Interrupted | End::TerminalClosed => "exec \"$PGWAKE\" ARGS",
@@ -38,7 +38,7 @@ pub async fn visit(scene: &Scene, fleet: &Fleet, is_far: bool, end: End, lasts: 
         let mut screen = Screen::shell(&script.replace("ARGS", &args.join(" ")), &env, (200, 50));
         let began = Instant::now();
         while !screen.text().contains(" started") {
-            // The server may be away or full.
+            // The server may be down or out of connections.
             if began.elapsed() > START_WITHIN {
                 return;
             }

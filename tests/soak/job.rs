@@ -1,4 +1,4 @@
-//! The handler: this program, run by `pgwake work` for each job. It takes its time, and notes what it did.
+//! The job handler. `pgwake work` runs this program for each job. It sleeps for a while, then records the run.
 
 use std::io::Read;
 use std::process::ExitCode;
@@ -7,23 +7,23 @@ use std::time::{Duration, Instant};
 use super::evidence::Trace;
 use super::scene::{CONNINFO, connect_once};
 
-/// The database is tried for this long; then the job is put off.
+/// How long the handler tries to reach the database before it postpones the job.
 const TRY_FOR: Duration = Duration::from_secs(6);
-/// A server that is frozen or locked answers nothing.
+/// Time limit for each try, because a frozen server or a lock would block it indefinitely.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 /// EX_TEMPFAIL: the attempt does not count.
 const LATER: u8 = 75;
 
-/// What a job does, as its type says.
+/// How a job behaves. The job type selects it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Ends soon.
+    /// Succeeds quickly.
     Plain,
     /// Takes longer than a lease.
     Long,
-    /// Fails at its first attempt.
+    /// Fails on its first attempt.
     Once,
-    /// Fails at every attempt.
+    /// Fails on every attempt.
     Poison,
 }
 
@@ -43,7 +43,7 @@ fn variable<T: std::str::FromStr>(name: &str) -> Option<T> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-/// Runs one job, told by the environment and standard input.
+/// Runs the job that the environment and standard input describe.
 pub fn run() -> ExitCode {
     let told = (
         variable::<i64>("PGWAKE_JOB_ID"),
@@ -81,7 +81,7 @@ pub fn run() -> ExitCode {
     ExitCode::from(code)
 }
 
-/// What is noted. One name for this run: an answer that was lost does not note it twice.
+/// A row of `soak.runs`. Retries keep the same id, so a lost answer doesn't record the run twice.
 struct Run {
     id: i64,
     job: i64,
@@ -105,7 +105,7 @@ async fn keep_trying(conninfo: &str, mut run: Run, trace: &Trace) -> bool {
     }
 }
 
-/// Notes a run, or finds it noted; `false` when its name is that of another.
+/// Records a run, unless an earlier try already did. Returns `false` if another run has the same id.
 async fn note(conninfo: &str, run: &Run, trace: &Trace) -> Result<bool, tokio_postgres::Error> {
     let client = connect_once(conninfo, "soak/job").await?;
     let sql = "with run as (
@@ -117,7 +117,7 @@ async fn note(conninfo: &str, run: &Run, trace: &Trace) -> Result<bool, tokio_po
                select (select count(*) from run), (select count(*) from effect),
                    coalesce(pg_current_xact_id_if_assigned()::text, 'none'), pg_current_wal_insert_lsn()::text,
                    pg_backend_pid()";
-    // The last row is not the commit: what follows it is.
+    // The row arrives before the commit. `query_one` reads the rest of the answer too, so `Ok` means committed.
     let row = client.query_one(sql, &[&run.id, &run.job, &run.attempt, &run.good]).await?;
     let (runs, effects): (i64, i64) = (row.get(0), row.get(1));
     let (xid, lsn, pid): (String, String, i32) = (row.get(2), row.get(3), row.get(4));

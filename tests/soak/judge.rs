@@ -1,4 +1,4 @@
-//! The judge: the queue's final state, the witness, and what was seen from outside.
+//! The final checks, based on the queue, the witness, and observations of the screen and the processes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,34 +11,34 @@ use super::producers::Told;
 use super::report::Report;
 use super::watch::{Heads, Taken};
 
-/// Sessions of pgwake.
+/// Counts pgwake's sessions.
 pub const SESSIONS: &str = "select count(*) from pg_stat_activity where application_name like 'pgwake/%'";
 
-/// No time without the end of a job is longer, whatever was broken.
+/// The longest allowed gap between two finished jobs, whatever the faults.
 const OUTAGE: Duration = Duration::from_secs(60);
-/// The clock of the head line shows whole seconds, is drawn once in one, and the machine may be busy.
+/// How far the header's clock may lag. It shows whole seconds, is drawn once a second, and the machine may be busy.
 const BEHIND: Duration = Duration::from_secs(5);
 /// How long `q` may take.
 const QUIT: Duration = Duration::from_secs(2);
-/// Memory of the last quarter over that of the second: what is kept of the past grows to 2 MiB a queue.
+/// Allowed memory growth from the second quarter of the run to the last, in MiB. History takes up to 2 MiB per queue.
 const GROWN: f64 = 4.0;
-/// And in parts.
+/// Allowed relative memory growth, on top of [`GROWN`].
 const GROWN_BY: f64 = 0.1;
-/// Share of a core, at the mean.
+/// The limit for each process's mean CPU use, as a share of one core.
 const SHARE: f64 = 0.1;
 
-/// What was found out before the judge came.
+/// Observations collected before the final checks.
 pub struct Findings<'a> {
     pub counts: BTreeMap<Fault, u32>,
     pub told: &'a Told,
     pub unfinished: Result<i64, i64>,
-    /// At the start and at the end.
+    /// The number of pgwake's sessions at the start and at the end.
     pub sessions: (i64, Result<i64, i64>),
     pub left: Result<i64, i64>,
     pub took: Duration,
     pub heads: &'a Heads,
     pub last_heads: Result<String, String>,
-    /// The dashboard, then the workers.
+    /// Resource use of the dashboard, then of each worker.
     pub taken: &'a [Taken],
     pub quit: (u32, Duration),
     pub slowest_leave: Duration,
@@ -50,7 +50,7 @@ async fn number(client: &Client, sql: &str) -> i64 {
     client.query_one(sql, &[]).await.unwrap_or_else(|e| panic!("{sql}: {e}")).get(0)
 }
 
-/// Facts and verdicts.
+/// Runs all checks and adds their results to the report.
 pub async fn judge(client: &Client, found: &Findings<'_>, report: &mut Report) {
     let total: u32 = found.counts.values().sum();
     report.fact("faults", format!("{total} in {:.0} s", found.took.as_secs_f64()));
@@ -68,7 +68,7 @@ pub async fn judge(client: &Client, found: &Findings<'_>, report: &mut Report) {
     report.verdict("seen broken on the way", trouble, none);
 }
 
-/// What was committed is there, once, and what was not is not.
+/// Checks that exactly the committed jobs exist, and that all of them have finished.
 async fn jobs(client: &Client, found: &Findings<'_>, report: &mut Report) {
     let asked = number(client, "select count(*) from soak.asked").await;
     let missing =
@@ -105,7 +105,7 @@ async fn jobs(client: &Client, found: &Findings<'_>, report: &mut Report) {
     );
 }
 
-/// Each of these finds what must not be.
+/// Promises, each with a query for the jobs that break it.
 const PROMISES: [(&str, &str); 8] = [
     ("poison failed, all others are done", "
         select id from pgwake.jobs join soak.asked on job = id
@@ -129,7 +129,7 @@ const PROMISES: [(&str, &str); 8] = [
         select id from pgwake.jobs where status = 'done' and id not in (select job from soak.runs where good)"),
 ];
 
-/// Gives the jobs that one was broken for.
+/// Checks [`PROMISES`]. Returns the jobs that broke any of them.
 async fn promises(client: &Client, report: &mut Report) -> Vec<i64> {
     let mut broken = Vec::new();
     for (promise, sql) in PROMISES {
@@ -223,7 +223,7 @@ async fn processes(client: &Client, found: &Findings<'_>, report: &mut Report) {
         let what = format!(
             "{first:.1} MiB at first, {before:.1} in the second quarter, {after:.1} in the last, bound {bound:.1}"
         );
-        // The others are killed and come again, too young to grow.
+        // The other workers keep getting killed and restarted, so they never live long enough to grow.
         if at < 2 {
             report.verdict(&format!("{name}: memory"), what, before > 0.0 && after <= bound);
         } else {

@@ -1,4 +1,4 @@
-//! What a person presses meanwhile. Nothing that changes what becomes of a job, but for the release of expired leases.
+//! Keys that a user presses during the test. None of them changes a job, except by releasing expired leases.
 
 use std::time::Duration;
 
@@ -6,12 +6,12 @@ use tokio::time::sleep;
 
 use super::watch::Dashboard;
 
-/// Between two keys.
+/// The pause between two keys.
 const PAUSE: Duration = Duration::from_millis(300);
 
 const ESC: &str = "\x1b";
 
-/// Each ends where it began.
+/// Named key sequences. Each one starts and ends on the overview.
 const SCRIPTS: [(&str, &[&str]); 13] = [
     ("every screen", &["2", "3", "4", "5", "6", "7", "1"]),
     ("release of what is expired", &["3", "R", "\r", ESC, ESC, "1"]),
@@ -28,7 +28,7 @@ const SCRIPTS: [(&str, &[&str]); 13] = [
     ("drawn anew", &["\x0c"]),
 ];
 
-/// Presses one of the scripts.
+/// Presses the keys of one script and returns its name.
 pub async fn press(dashboard: &Dashboard, which: usize) -> String {
     let (name, keys) = SCRIPTS[which % SCRIPTS.len()];
     for key in keys {
@@ -38,7 +38,7 @@ pub async fn press(dashboard: &Dashboard, which: usize) -> String {
     name.to_owned()
 }
 
-/// Back to the overview, and to the present, from wherever a script was cut off.
+/// Returns to the live overview, wherever an interrupted script left the dashboard.
 pub async fn tidy(dashboard: &Dashboard) -> &'static str {
     for key in [ESC, ESC, ESC, "1"] {
         dashboard.press(key);

@@ -1,5 +1,6 @@
-//! The soak: producers, three workers, the dashboard in a pseudo-terminal, and a random fault every few seconds, judged
-//! at the end by the queue and by a witness that stands beside it. `tests/soak/run [--seconds N] [--seed N]`.
+//! The soak test: producers, three workers and the dashboard in a pseudo-terminal run while a random fault hits every
+//! few seconds. At the end, the queue and an independent witness (`witness.sql`) show whether every promise held.
+//! Run it with `tests/soak/run [--seconds N] [--seed N]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -39,11 +40,11 @@ use scene::Scene;
 use watch::{AllTaken, Dashboard, Heads, heads};
 
 const USAGE: &str = "usage: soak [--seconds N] [--seed N]";
-/// Everybody is there and has opened what they need.
+/// Time limit for the workers and the dashboard to start and open their sessions.
 const WARM_WITHIN: Duration = Duration::from_secs(60);
-/// What was asked for is done, and every session is back, this long after the last fault.
+/// Time limit, after the last fault, for all jobs to finish and all sessions to reconnect.
 const SETTLED_WITHIN: Duration = Duration::from_secs(120);
-/// Numbers of sessions that are the same for so long do not change any more.
+/// The number of sessions counts as steady once it hasn't changed for this long.
 const STEADY: Duration = Duration::from_secs(3);
 
 struct Options {
@@ -90,7 +91,7 @@ fn main() -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// A signal that would end this program, and leave its workers behind.
+/// Waits for a signal that would otherwise kill this program and leave its workers running.
 async fn told_to_end() {
     let kinds = [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()];
     let mut all = kinds.map(|kind| signal(kind).unwrap());
@@ -98,7 +99,7 @@ async fn told_to_end() {
     println!("interrupted");
 }
 
-/// Everything, in order; whether all promises held.
+/// Runs the whole soak test. Returns whether all promises held.
 async fn soak(options: &Options) -> bool {
     let mut rng = Rng::with_seed(options.seed);
     let trouble = Trouble::default();
@@ -168,7 +169,7 @@ async fn soak(options: &Options) -> bool {
     report.print()
 }
 
-/// Waits until all workers and the dashboard are at work, and their sessions are as many as they stay.
+/// Waits until all workers and the dashboard are up and the number of sessions is steady. Returns that number.
 async fn warm_up(scene: &Scene, dashboard: &Dashboard) -> i64 {
     let workers = "select count(*) from pgwake.workers";
     let all = i64::try_from(WORKERS).unwrap();
@@ -185,8 +186,8 @@ async fn warm_up(scene: &Scene, dashboard: &Dashboard) -> i64 {
     steady.await.expect("a steady number of sessions")
 }
 
-/// The overview, once it says what is so: it listens, nothing is due, and as many jobs failed as did. Otherwise
-/// what it says instead.
+/// Waits until the overview shows the final state: listening, no jobs left, and the right number of failed jobs.
+/// Returns its header lines, or the whole screen on a timeout.
 async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, String> {
     let failed = scene.number("select count(*) from pgwake.jobs where status = 'failed'").await;
     let tidy = keys::tidy(dashboard).await;

@@ -1,4 +1,4 @@
-//! Producers: jobs in transactions that remember them, some of which are rolled back.
+//! The producers. Each transaction adds jobs and records them in `soak.asked`. Some transactions are rolled back.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -12,29 +12,28 @@ use tokio_postgres::{Client, Error};
 use super::job::Kind;
 use super::scene::Scene;
 
-/// How many there are.
 const PRODUCERS: usize = 2;
-/// Between two transactions of one, at the mean.
+/// The mean pause between two transactions of one producer.
 const PAUSE: Duration = Duration::from_millis(500);
-/// A transaction behind a lock is given up, its outcome unknown.
+/// A transaction that is blocked for longer is abandoned, and its outcome is unknown.
 pub const COMMIT_WITHIN: Duration = Duration::from_secs(10);
-/// Attempts of jobs that are to succeed: faults must not use them up.
+/// `max_attempts` of jobs that must succeed: high enough that faults can't use them up.
 const PATIENT: i32 = 40;
 
-/// What they share with the soak.
+/// State that the producers share with the rest of the test.
 #[derive(Default)]
 pub struct Told {
     stop: AtomicBool,
-    /// Jobs are added without a wake-up.
+    /// While set, jobs are added without a wake-up.
     pub mute: AtomicBool,
     /// The mark of each transaction whose commit was acknowledged, once for each job.
     pub acknowledged: Mutex<Vec<i64>>,
-    /// The same of those that were rolled back. Ids would not do: of a transaction that was rolled back they may be
-    /// given once more after a crash, because nothing flushes the log of the sequence.
+    /// The mark of each transaction that was rolled back, once for each job. Job ids wouldn't work: a rollback doesn't
+    /// flush the sequence's WAL, so its ids can be handed out again after a crash.
     pub rolled_back: Mutex<Vec<i64>>,
 }
 
-/// All of them.
+/// All producer tasks.
 pub struct Producers {
     pub told: Arc<Told>,
     tasks: Vec<JoinHandle<()>>,
@@ -48,7 +47,7 @@ impl Producers {
         Self { told, tasks }
     }
 
-    /// Lets each end its transaction.
+    /// Stops the producers after their current transactions.
     pub async fn stop(self) -> Arc<Told> {
         self.told.stop.store(true, Ordering::Relaxed);
         for task in self.tasks {
@@ -58,7 +57,7 @@ impl Producers {
     }
 }
 
-/// Of a hundred jobs.
+/// Picks a random kind of job. The ranges are percentages.
 fn kind(rng: &mut Rng) -> Kind {
     match rng.u8(..100) {
         0..6 => Kind::Long,
@@ -91,15 +90,15 @@ async fn produce(scene: Scene, told: Arc<Told>, mut rng: Rng) {
                 list.lock().unwrap().extend(marks);
                 session = Some(client);
             }
-            // Whether it was committed is told by the table alone.
+            // Only the table can show whether this transaction committed.
             Ok(Err(_)) | Err(_) => drop(client),
         }
         sleep(PAUSE.mul_f64(rng.f64() * 2.0)).await;
     }
 }
 
-/// Adds jobs, each with its row of what was asked for, and commits, or not. Gives the mark of the transaction, once
-/// for each job.
+/// Adds jobs and their rows in `soak.asked`, then commits if `keep` is set and rolls back otherwise. Returns the
+/// transaction's mark, once for each job.
 pub async fn transaction(
     client: &Client,
     jobs: &[Kind],
@@ -107,7 +106,7 @@ pub async fn transaction(
     keep: bool,
     rng: &mut Rng,
 ) -> Result<Vec<i64>, Error> {
-    // Nine is without a wake-up.
+    // Way 9 is a plain INSERT, which sends no wake-up.
     let call = match way {
         0..6 => "select pgwake.enqueue($1, jsonb_build_object('ms', $2::bigint))",
         6..9 => "select pgwake.enqueue_debounced($1, jsonb_build_object('ms', $2::bigint))",

@@ -1,9 +1,9 @@
-//! What went wrong on the way, and the table at the end.
+//! Problems found during the run, and the final report.
 
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-/// Promises that were seen broken before the judge looked.
+/// Promises that broke during the run, before the final checks.
 #[derive(Clone, Default)]
 pub struct Trouble(Arc<Mutex<Vec<String>>>);
 
@@ -18,13 +18,13 @@ impl Trouble {
     }
 }
 
-/// One line, with the time since the start.
+/// Prints a line with the time since the start.
 pub fn say(line: &str) {
     static BEGAN: std::sync::OnceLock<Instant> = std::sync::OnceLock::new();
     println!("{:7.1} s  {line}", BEGAN.get_or_init(Instant::now).elapsed().as_secs_f64());
 }
 
-/// Facts and verdicts.
+/// The final table. Facts only inform, while verdicts pass or fail.
 #[derive(Default)]
 pub struct Report {
     rows: Vec<(String, String, Option<bool>)>,
@@ -40,12 +40,12 @@ impl Report {
         self.rows.push((name.to_owned(), value.into(), Some(held)));
     }
 
-    /// Lines that are printed below the table.
+    /// Adds lines to print below the table.
     pub fn evidence(&mut self, lines: Vec<String>) {
         self.evidence.extend(lines);
     }
 
-    /// Prints all, and says whether all held.
+    /// Prints the report. Returns whether all promises held.
     pub fn print(&self) -> bool {
         let wide = self.rows.iter().map(|r| r.0.chars().count()).max().unwrap_or(0);
         println!();

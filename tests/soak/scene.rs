@@ -1,4 +1,4 @@
-//! The server, and how the soak itself reaches it.
+//! The throwaway server, and the soak test's own sessions on it.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -8,11 +8,11 @@ use tokio_postgres::{Client, NoTls};
 
 use super::program;
 
-/// Tells the handlers where to note what they did.
+/// Environment variable with the connection string that handlers use to record their runs.
 pub const CONNINFO: &str = "SOAK_CONNINFO";
-/// Sessions of the server: enough for the soak, and soon filled up.
+/// `max_connections`: enough for the test, but low enough to exhaust quickly.
 const SLOTS: &str = "70";
-/// The soak's own sessions are tried for this long.
+/// How long the test keeps trying to open a session of its own.
 const REACH_WITHIN: Duration = Duration::from_secs(60);
 
 /// The server and its one database.
@@ -23,9 +23,9 @@ pub struct Scene {
 }
 
 impl Scene {
-    /// Starts a server, makes a database with the schema, marked for practice, and puts the witness on it.
+    /// Starts a server, creates a scratch database with pgwake's schema, and installs the witness.
     pub async fn set() -> Self {
-        // What it says of its recovery is evidence.
+        // The server's messages about crash recovery are part of the evidence.
         let settings = [("max_connections", SLOTS), ("log_min_messages", "log"), ("log_timezone", "UTC")];
         let settings = settings.map(|(k, v)| (k.to_owned(), v.to_owned())).to_vec();
         let server = Server::start(Options { settings, ..Options::default() }).expect("a throwaway server");
@@ -39,18 +39,16 @@ impl Scene {
         scene
     }
 
-    /// The server's socket.
     pub fn socket(&self) -> std::path::PathBuf {
         let server = self.server.lock().unwrap();
         server.socket_dir().join(format!(".s.PGSQL.{}", server.port()))
     }
 
-    /// The server's log.
     pub fn log_path(&self) -> std::path::PathBuf {
         self.server.lock().unwrap().folder().join("log")
     }
 
-    /// Does something to the server, on a thread that may wait.
+    /// Runs `f` on the server, in a thread that may block.
     pub async fn server<T: Send + 'static>(
         &self,
         f: impl FnOnce(&mut Server) -> Result<T, ServerError> + Send + 'static,
@@ -59,7 +57,7 @@ impl Scene {
         tokio::task::spawn_blocking(move || f(&mut server.lock().unwrap())).await.unwrap()
     }
 
-    /// A session of the soak's own, however long the server is away or full.
+    /// Opens a session for the test itself. Retries while the server is down or out of connections.
     pub async fn hand(&self) -> Client {
         let end = Instant::now() + REACH_WITHIN;
         loop {
@@ -73,13 +71,12 @@ impl Scene {
         }
     }
 
-    /// One number.
+    /// Runs a query that returns one number.
     pub async fn number(&self, sql: &str) -> i64 {
         self.hand().await.query_one(sql, &[]).await.unwrap_or_else(|e| panic!("{sql}: {e}")).get(0)
     }
 
-    /// Waits until a number is as it should be; `None` when that did not come in time, and the last one
-    /// then.
+    /// Polls a query until `wanted` accepts its result. On a timeout, `Err` holds the last result.
     pub async fn until(
         &self,
         sql: &str,
@@ -100,7 +97,7 @@ impl Scene {
     }
 }
 
-/// A session whose connection runs in a task of its own.
+/// Connects without retrying, and drives the connection in its own task.
 pub async fn connect_once(conninfo: &str, name: &str) -> Result<Client, tokio_postgres::Error> {
     let conninfo = format!("{conninfo} application_name={name}");
     let (client, connection) = tokio_postgres::connect(&conninfo, NoTls).await?;

@@ -1,4 +1,4 @@
-//! Looking on: at the dashboard's head lines, and at what the processes take.
+//! Watches the dashboard's header lines, and the memory and CPU use of the processes.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -35,7 +35,7 @@ impl Dashboard {
         self.0.lock().unwrap().pid()
     }
 
-    /// Waits for the screen to say so; gives what it shows.
+    /// Waits until `seen` accepts the screen. Returns the screen's text, also on a timeout.
     pub async fn until(&self, within: Duration, seen: impl Fn(&str) -> bool) -> Result<String, String> {
         let end = Instant::now() + within;
         loop {
@@ -50,7 +50,7 @@ impl Dashboard {
         }
     }
 
-    /// Leaves by `q`, and gives exit code and time.
+    /// Quits with `q`. Returns the exit code and the time it took.
     pub fn quit(&self) -> (u32, Duration) {
         let mut screen = self.0.lock().unwrap();
         screen.press("q");
@@ -58,17 +58,17 @@ impl Dashboard {
     }
 }
 
-/// Sizes it is given; in all of them both head lines have room for what is looked for.
+/// Terminal sizes to switch between. Each is wide enough for the header text that the test looks for.
 pub const SIZES: [(u16, u16); 4] = [(120, 36), (160, 48), (110, 30), (200, 60)];
 
-/// What the head lines said.
+/// Statistics about the header lines over the whole run.
 #[derive(Default)]
 pub struct Heads {
-    /// Looks at each state of the listener and each headline.
+    /// How often each listener state and each headline was seen.
     pub said: BTreeMap<String, u32>,
-    /// How far the clock of the head line was ever behind the wall clock.
+    /// The most that the header's clock ever lagged behind the wall clock.
     pub behind: Duration,
-    /// Looks without a clock.
+    /// How often the header showed no clock.
     pub blind: u32,
     looks: u32,
     lost_since: Option<Instant>,
@@ -76,7 +76,7 @@ pub struct Heads {
     pub longest_lost: Duration,
 }
 
-/// The first line and the verdict. The tabs are between them.
+/// The screen's first line and the headline. The tabs are between them.
 pub fn heads(text: &str) -> (&str, &str) {
     let mut lines = text.lines();
     (lines.next().unwrap_or_default(), lines.nth(1).unwrap_or_default())
@@ -86,7 +86,7 @@ fn clock(head: &str) -> Option<NaiveTime> {
     head.split_whitespace().rev().find_map(|word| NaiveTime::parse_from_str(word, "%H:%M:%S").ok())
 }
 
-/// How far behind, across midnight, too.
+/// How far `shown` lags behind `now`. Works across midnight.
 fn behind(shown: NaiveTime, now: NaiveTime) -> Duration {
     const DAY: u32 = 24 * 3600;
     let late = (now.num_seconds_from_midnight() + DAY - shown.num_seconds_from_midnight()) % DAY;
@@ -122,7 +122,7 @@ impl Heads {
         }
     }
 
-    /// What it said, most often first, in percent of the looks.
+    /// The listener states and headlines that were seen, most frequent first, with their percentages.
     pub fn words(&self) -> String {
         let mut said: Vec<_> = self.said.iter().collect();
         said.sort_by_key(|(_, n)| std::cmp::Reverse(**n));
@@ -131,7 +131,7 @@ impl Heads {
     }
 }
 
-/// Looks at the screen ten times a second, for as long as it is polled.
+/// Reads the screen ten times a second, until this future is dropped.
 pub async fn watch_heads(dashboard: Dashboard, heads: Arc<Mutex<Heads>>) {
     loop {
         heads.lock().unwrap().look(&dashboard.text());
@@ -139,10 +139,10 @@ pub async fn watch_heads(dashboard: Dashboard, heads: Arc<Mutex<Heads>>) {
     }
 }
 
-/// Memory and processor time of one place in the fleet, or of the dashboard.
+/// Memory and CPU time of the dashboard, or of one worker across its restarts.
 #[derive(Default)]
 pub struct Taken {
-    /// Resident, in MiB, second by second.
+    /// Resident memory in MiB, one value per second.
     pub resident: Vec<f64>,
     cpu_before: f64,
     cpu: f64,
@@ -162,12 +162,12 @@ impl Taken {
         }
     }
 
-    /// Seconds of processor time.
+    /// CPU time in seconds.
     pub fn cpu(&self) -> f64 {
         self.cpu_before + self.cpu
     }
 
-    /// The median of the second quarter, and of the last.
+    /// Median resident memory in the second quarter of the run, and in the last quarter.
     pub fn quarters(&self) -> (f64, f64) {
         let n = self.resident.len() / 4;
         let median = |part: &[f64]| {
@@ -179,10 +179,10 @@ impl Taken {
     }
 }
 
-/// The dashboard first, then the workers.
+/// Resource use of the dashboard, then of each worker.
 pub type AllTaken = Arc<Mutex<[Taken; WORKERS + 1]>>;
 
-/// Looks at the processes once a second, for as long as it is polled.
+/// Measures the processes once a second, until this future is dropped.
 pub async fn watch_processes(dashboard: u32, fleet: Fleet, taken: AllTaken) {
     loop {
         let pids = std::iter::once(dashboard).chain(fleet.pids());

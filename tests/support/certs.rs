@@ -1,4 +1,4 @@
-//! Authorities and certificates, made for a test.
+//! Certificate authorities and certificates, generated for a test.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use rcgen::{
     KeyIdMethod, KeyPair, KeyUsagePurpose, RevokedCertParams, SanType, SerialNumber, date_time_ymd,
 };
 
-/// An authority.
+/// A certificate authority.
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 /// A certificate with its key, both as PEM.
@@ -19,7 +19,7 @@ pub struct Issued {
     pub serial: SerialNumber,
 }
 
-/// What a certificate is to say.
+/// The contents of a certificate to issue.
 #[derive(Default)]
 pub struct Wanted<'a> {
     pub common_name: &'a str,
@@ -65,7 +65,7 @@ impl Authority {
         Issued { cert: cert.pem(), key: key.serialize_pem(), serial }
     }
 
-    /// The list of what it has withdrawn.
+    /// A revocation list, as PEM, that holds these certificates.
     pub fn revoked(&self, issued: &[&Issued]) -> String {
         let revoked = issued.iter().map(|issued| RevokedCertParams {
             serial_number: issued.serial.clone(),
@@ -85,7 +85,7 @@ impl Authority {
     }
 }
 
-/// A certificate that is its own authority and says that it is none.
+/// A self-signed certificate that isn't marked as an authority.
 pub fn self_signed(wanted: &Wanted) -> Issued {
     let key = KeyPair::generate().unwrap();
     let params = params(wanted);
@@ -93,7 +93,7 @@ pub fn self_signed(wanted: &Wanted) -> Issued {
     Issued { cert: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem(), serial }
 }
 
-/// A folder of files.
+/// A temporary folder.
 pub struct Files(pub tempfile::TempDir);
 
 impl Files {
@@ -105,7 +105,7 @@ impl Files {
         self.0.path().join(name)
     }
 
-    /// Writes a file that only its owner may read, and gives its path.
+    /// Writes a file that only its owner can read, and returns its path.
     pub fn write(&self, name: &str, content: &str) -> String {
         let path = self.path(name);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -119,7 +119,7 @@ pub fn chmod(path: &Path, mode: u32) {
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).unwrap();
 }
 
-/// Runs openssl in that folder.
+/// Runs openssl in the folder of `files`.
 pub fn openssl(files: &Files, line: &str) {
     let status = Command::new("openssl")
         .args(line.split_whitespace())

@@ -1,4 +1,4 @@
-//! `pgwake doctor` asked for its JSON, and its statements pasted. Needs `program` and `support` beside it.
+//! Runs `pgwake doctor --json` and the SQL it suggests. Needs `program` and `support` as sibling modules.
 #![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use pgwake::demo::{Options, Server};
@@ -9,7 +9,7 @@ use super::program;
 use super::support::queue::run as sql;
 use super::support::{Db, copied, database_on};
 
-/// A server as somebody runs it: what a throwaway one leaves out for speed is on.
+/// Starts a server with `fsync` and `full_page_writes` on, as in production. Throwaway servers turn them off for speed.
 pub fn server(settings: &[(&str, &str)]) -> Server {
     let all = [("fsync", "on"), ("full_page_writes", "on")].iter().chain(settings);
     let settings = all.map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
@@ -25,22 +25,20 @@ pub fn plain_jobs(time: &str) -> String {
     )
 }
 
-/// A database of it with the schema.
+/// Creates a database on `server` and migrates it.
 pub async fn migrated_on(server: &Server) -> Db {
     let db = database_on(server).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
     db
 }
 
-/// What it says, and its exit code.
+/// The doctor's JSON output and exit code.
 pub struct Report {
-    /// Exit code.
     pub code: i32,
-    /// All of it.
     pub json: Value,
 }
 
-/// A checkup.
+/// Runs `pgwake doctor --json`, with `more` as extra arguments.
 pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
     let ran = program::run(&[&["doctor", "--json", conninfo], more].concat(), &[], "");
     let json = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {}{}", ran.out, ran.err));
@@ -48,17 +46,16 @@ pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
 }
 
 impl Report {
-    /// All.
     pub fn findings(&self) -> &[Value] {
         self.json["findings"].as_array().unwrap()
     }
 
-    /// Those that do not pass.
+    /// The findings that don't pass.
     pub fn troubles(&self) -> Vec<&Value> {
         self.findings().iter().filter(|f| f["standing"] != "pass").collect()
     }
 
-    /// The finding of that check which does not pass and says this.
+    /// The finding of `check` that doesn't pass and mentions `part`. Panics if there is none.
     pub fn trouble(&self, check: &str, part: &str) -> &Value {
         let found = self
             .troubles()
@@ -67,13 +64,13 @@ impl Report {
         found.unwrap_or_else(|| panic!("no {check} with {part:?} in {:#}", self.json))
     }
 
-    /// Whether a finding of that check does not pass.
+    /// Whether `check` has a finding that doesn't pass.
     pub fn has_trouble(&self, check: &str) -> bool {
         self.troubles().iter().any(|f| f["check"] == check)
     }
 }
 
-/// Pastes the statements of a finding, one by one, as psql does.
+/// Runs a finding's statements one by one, as if they were pasted into psql.
 pub async fn paste(client: &Client, finding: &Value) {
     let all = finding["sql"].as_array().unwrap_or_else(|| panic!("no statement: {finding}"));
     assert!(!all.is_empty());

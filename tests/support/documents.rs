@@ -34,7 +34,7 @@ pub fn metrics() -> String {
     out + GENERATED
 }
 
-/// The page of libraries, made from the profiles.
+/// The page about queue libraries, generated from their profiles.
 pub fn libraries() -> String {
     let all = all_builtin();
     let libraries: Vec<(&Profile, &Library)> =
@@ -120,7 +120,7 @@ pub fn libraries() -> String {
 /// The last line of a page that nobody should edit by hand.
 const GENERATED: &str = "\n<!-- Generated. CONTRIBUTING.md says how. -->\n";
 
-/// What ends a lease.
+/// Describes when a library's leases end.
 fn lease_end(l: &Library) -> &'static str {
     let until = &l.lease.until;
     if until.contains("infinity'::timestamptz") {

@@ -1,4 +1,4 @@
-//! A running `pgwake metrics`, asked as Prometheus and others ask it.
+//! Runs `pgwake metrics` and sends it HTTP requests, as Prometheus and other clients do.
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::support::{DEADLINE, wait_until};
 
-/// A running exporter; it goes with this value.
+/// A running exporter. Dropping it kills the process.
 pub struct Exporter {
     child: Child,
     pub address: String,
@@ -17,7 +17,7 @@ pub struct Exporter {
 }
 
 impl Exporter {
-    /// Samples ten times a second.
+    /// Starts an exporter that samples ten times a second.
     pub fn start(conninfo: &str, more: &[&str]) -> Self {
         Self::every("100ms", conninfo, more)
     }
@@ -39,7 +39,7 @@ impl Exporter {
         let mut line = String::new();
         errors.read_line(&mut line).unwrap();
         let address = line.trim_end().split_once("http://").expect(&line).1.split_once('/').unwrap().0;
-        // one that listens everywhere is reached over the loopback
+        // Reach an exporter that listens on all addresses through the loopback.
         let address = address.replace("0.0.0.0", "127.0.0.1").replace("[::]", "[::1]");
         Self { child, address, errors }
     }
@@ -50,7 +50,7 @@ impl Exporter {
         stream
     }
 
-    /// Status line, head and body of an answer to what is sent.
+    /// Sends a raw request. Returns the response's status code, head and body.
     pub fn ask(&self, request: &str) -> (u16, String, String) {
         let mut stream = self.connect();
         stream.write_all(request.as_bytes()).unwrap();
@@ -72,7 +72,7 @@ impl Exporter {
         body
     }
 
-    /// Sends SIGTERM; how long it takes to its end, which has to be a good one.
+    /// Sends SIGTERM and returns how long the exporter took to exit. Panics unless the exit code is 0.
     pub fn terminate(&mut self) -> Duration {
         let pid = rustix::process::Pid::from_raw(i32::try_from(self.child.id()).unwrap()).unwrap();
         let began = Instant::now();
@@ -81,7 +81,7 @@ impl Exporter {
         began.elapsed()
     }
 
-    /// The page once it shows this.
+    /// Waits until the metrics page satisfies `shows`, and returns the page.
     pub async fn until(&self, what: &str, shows: impl Fn(&str) -> bool) -> String {
         wait_until(what, DEADLINE, async || Some(self.page()).filter(|page| shows(page))).await
     }
@@ -94,7 +94,7 @@ impl Drop for Exporter {
     }
 }
 
-/// The value of a series, as it is written before the value.
+/// The value of a series. `series` is its name and labels, exactly as the page prints them.
 pub fn value(page: &str, series: &str) -> Option<f64> {
     page.lines().find_map(|l| l.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
 }

@@ -1,4 +1,4 @@
-//! States of the screen, built from nothing but events, as the world would send them.
+//! Dashboard states for tests, built only from events like those that a real run sends.
 
 #![allow(dead_code, missing_docs)]
 
@@ -11,7 +11,7 @@ use pgwake::model::*;
 use pgwake::text::clean;
 use pgwake::tui::state::{App, Msg, Setup, update};
 
-/// Scenes that take long to build are built once, and then copied.
+/// Defines scenes that are slow to build. Each is built once and then cloned.
 macro_rules! scenes {
     ($($name:ident $build:ident)*) => {$(
         pub fn $name() -> App {
@@ -31,7 +31,7 @@ scenes! {
     library build_library
 }
 
-/// The moment at which every fixture is drawn, seconds since the start.
+/// When every fixture is drawn, in seconds since the start.
 pub const END: u64 = 300;
 
 pub fn now_at(seconds: f64) -> Now {
@@ -46,7 +46,7 @@ pub fn end() -> Now {
     now_at(END as f64 + 0.3)
 }
 
-/// A server's clock that is not the client's.
+/// The server's clock, which is 7 s ahead of the client's.
 fn server_time(seconds: u64) -> DateTime<Utc> {
     now_at(seconds as f64).wall + TimeDelta::seconds(7)
 }
@@ -66,7 +66,7 @@ pub fn setup() -> Setup {
     setup
 }
 
-/// What the server answers when a person asks for an operation: `jobs` of them are found.
+/// The preview of an operation that matches `jobs` jobs.
 pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>, jobs: usize) -> Preview {
     let effect = match &operation {
         Operation::Jobs { action: JobAction::Release, .. } => {
@@ -94,7 +94,7 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
     preview
 }
 
-/// The question that a popup has just sent.
+/// The operation that a popup has just requested a preview of.
 pub fn asked(intents: &[Intent]) -> Operation {
     match intents {
         [Intent::Preview(operation)] => operation.clone(),
@@ -133,7 +133,7 @@ pub fn connected(setup: Setup) -> App {
     app
 }
 
-/// A sample in which everything is read and nothing is there.
+/// A sample of an empty queue, with no read errors.
 pub fn quiet(second: u64) -> Sample {
     let at = server_time(second);
     let mut s = Sample::empty("jobs", at);
@@ -233,7 +233,8 @@ pub fn lease(second: u64, id: u64, holder: &str, held_s: i64, left_s: i64) -> Le
     }
 }
 
-/// Sets leases, and holders, running and expired after them. Heartbeats are seconds ago.
+/// Sets the sample's leases, and derives its holders and its running and expired counts from them.
+/// Each of `beats` is a worker's name, the seconds since its last heartbeat, and its backend pid.
 pub fn hold(s: &mut Sample, mut leases: Vec<Lease>, beats: &[(&str, Option<i64>, Option<i32>)]) {
     let at = s.taken_at;
     leases.sort_by_key(|l| l.expires);
@@ -263,7 +264,7 @@ pub fn hold(s: &mut Sample, mut leases: Vec<Lease>, beats: &[(&str, Option<i64>,
     s.holders = Reading::exact(holders, at);
 }
 
-/// A pass of the slow lane that found nothing.
+/// A pass of the slow sampler that found no jobs.
 pub fn no_backlog(second: u64) -> Backlog {
     let at = server_time(second);
     let nothing = || Reading::exact(ByType::default(), at);
@@ -310,7 +311,7 @@ pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Re
     Reading::exact(ByType { types: types.iter().map(count).collect(), seen, more }, server_time(second))
 }
 
-/// A pass of the slow lane over some work.
+/// A pass of the slow sampler that found jobs in every state.
 pub fn some_backlog(second: u64) -> Backlog {
     let mut b = no_backlog(second);
     let at = b.taken_at;
@@ -368,7 +369,7 @@ fn slow(app: &mut App, second: u64, backlog: Backlog) {
     send(app, second as f64, Event::Backlog(Box::new(backlog)));
 }
 
-/// The answer to a look at the jobs of the first type.
+/// The job list of the type `mail.send`.
 pub fn jobs_of_mail(second: u64) -> JobList {
     let at = server_time(second);
     let job = |id: u64, state: JobState, due: i64, n: i64| JobRow {
@@ -400,7 +401,7 @@ pub fn jobs_of_mail(second: u64) -> JobList {
     }
 }
 
-/// One job in full, with or without the text of its payload.
+/// The details of job 4700, with or without the text of its payload.
 pub fn job_4700(second: u64, payload: bool) -> JobDetail {
     let at = server_time(second);
     let row = jobs_of_mail(second).jobs.value().unwrap()[0].clone();
@@ -436,7 +437,7 @@ pub fn job_4700(second: u64, payload: bool) -> JobDetail {
     }
 }
 
-/// One of the jobs of mail in full, with an end if it has failed.
+/// The details of a job from `jobs_of_mail`. A failed job has a finish time.
 pub fn detail_of(id: &str, second: u64) -> JobDetail {
     let at = server_time(second);
     let list = jobs_of_mail(second);
@@ -519,7 +520,7 @@ pub fn sessions() -> Vec<Session> {
     ]
 }
 
-/// What holds something without a session.
+/// One old snapshot of each kind: a session, a slot, a prepared transaction and a standby.
 pub fn vacuum_blockers() -> Vec<VacuumBlocker> {
     let one = |kind, name: &str, about: &str, xids, seconds| VacuumBlocker {
         kind,
@@ -553,7 +554,7 @@ pub fn empty() -> App {
     app
 }
 
-/// The samples have stopped for half a minute, and nobody says why.
+/// The samples stopped half a minute ago, and no error explains why.
 pub fn stale() -> App {
     let mut app = connected(setup());
     for t in 1..=END - 30 {
@@ -595,7 +596,7 @@ pub fn no_privilege() -> App {
     app
 }
 
-/// Busy, with a worker in this program.
+/// A busy queue, with a worker running inside the dashboard.
 fn build_working() -> App {
     let mut setup = setup();
     setup.worker = pgwake::tui::state::WorkerSetup::Available { handler: "simulate".into() };
@@ -620,7 +621,7 @@ fn moments(worker: &str, t: u64, steps: &[(i64, Step)]) -> Moments {
 }
 
 fn one_gets_the_job(t: u64) -> Moments {
-    // now and then, a wake-up is missing
+    // Every fifth wake-up gets lost.
     let reason = if t.is_multiple_of(5) { ScanReason::Fallback } else { ScanReason::Notify };
     let waited_ms = Some(if reason == ScanReason::Notify { 134.0 } else { 5_100.0 });
     let (id, job_type) = (t.to_string(), "mail.send".to_owned());
@@ -635,7 +636,7 @@ fn another_finds_nothing(t: u64) -> Moments {
     moments("mail-worker-4", t, &all)
 }
 
-/// A little work, done as it comes.
+/// A light load that the workers keep up with.
 fn build_calm() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
@@ -673,13 +674,13 @@ pub fn flowing(t: u64, arrived: f64, done: f64, ready: u64) -> Sample {
     s
 }
 
-/// Hundreds of jobs a second, two expired leases of a dead holder, a reconnect behind it.
+/// Hundreds of jobs a second, two expired leases of a dead worker, and a recent reconnect.
 fn build_busy() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
         let wave =
             |t: u64, at: f64| 380.0 + 170.0 * (t as f64 / 37.0 + at).sin() + 40.0 * (t as f64 / 5.0).sin();
-        // half a minute without an answer, in the middle
+        // Leave a gap of half a minute in the samples.
         if (120..150).contains(&t) {
             continue;
         }
@@ -739,7 +740,7 @@ fn build_busy() -> App {
     app
 }
 
-/// Work piles up: jobs are held, and none is finished.
+/// The backlog grows: jobs are running, but none finishes.
 fn build_stuck() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
@@ -797,7 +798,7 @@ fn build_lost() -> App {
     app
 }
 
-/// Names that want to break the screen, as the cleaner lets them through: wide, long, and marked.
+/// Names that could break the layout even after `clean`: wide, long, or with control characters.
 fn build_hostile() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
@@ -836,12 +837,12 @@ fn build_hostile() -> App {
     app
 }
 
-/// Before the server has said anything.
+/// The dashboard before it has connected.
 pub fn connecting() -> App {
     App::new(setup())
 }
 
-/// Another library's table, with several queues: its workers report nothing here.
+/// Another library's table, with several named queues. Its workers don't report to pgwake.
 fn build_library() -> App {
     let mut app = App::new(setup());
     let mut found = server();

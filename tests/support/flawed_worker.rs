@@ -1,4 +1,4 @@
-//! A worker in a page, right or wrong on purpose: what a drill must be able to tell apart.
+//! A minimal worker that can be given one deliberate flaw. The drills must catch each flaw.
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -16,36 +16,36 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-/// What it does wrong.
+/// The mistake that the worker makes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
-    /// Nothing: when this one passes and another fails, it is the flaw that the drill found.
+    /// No flaw. If this worker passes a drill and a flawed one fails it, the drill caught the flaw.
     None,
-    /// Looks only when it is woken: never at its start.
+    /// Doesn't scan at startup.
     NoStartupScan,
-    /// Begins to listen when its first scan is over.
+    /// Starts listening only after its first scan.
     ListensAfterScan,
-    /// Looks only at jobs that are due later than those it has claimed.
+    /// Claims only jobs that are due later than those it has already claimed.
     OnlyLaterJobs,
-    /// Never looks without a wake-up.
+    /// Has no fallback scan.
     NoFallback,
-    /// Trusts the number of wake-ups: takes one job for each.
+    /// Claims only one job per wake-up.
     OneJobPerWakeup,
-    /// Leaves the jobs of dead workers alone.
+    /// Doesn't run jobs whose lease has expired.
     NoTakeover,
-    /// Gives a failed job back as if it had not been tried.
+    /// Gives a failed job back without counting the attempt.
     EndlessRetries,
-    /// Says that a job is done before it does it.
+    /// Marks a job as done before running it.
     DoneFirst,
-    /// Does not look when its listen session is back.
+    /// Doesn't scan after its LISTEN session reconnects.
     NoScanOnReconnect,
-    /// Believes in its listen session for as long as its socket is open.
+    /// Assumes that its LISTEN session works as long as the socket is open.
     NoHeartbeat,
-    /// Ends with its session.
+    /// Exits when it loses the connection.
     NoReconnect,
     /// Listens on a second session, inside a transaction that stays open.
     ListensInTransaction,
-    /// Completes by the job's id, whoever holds it.
+    /// Finishes a job by its id alone, without checking the lease token.
     NoToken,
 }
 
@@ -60,7 +60,7 @@ impl Twin {
         Self { flaw, program: vec![env!("CARGO_BIN_EXE_pgwake").into()] }
     }
 
-    /// Another program in the place of `pgwake`.
+    /// Runs `program` instead of the `pgwake` binary.
     pub fn process(program: &[&str]) -> Self {
         Self { flaw: Flaw::None, program: program.iter().map(OsString::from).collect() }
     }

@@ -1,4 +1,4 @@
-//! Databases as other queue libraries leave them: written by hand, and the same sixteen jobs in each.
+//! Handwritten fixtures of other queue libraries' tables. Each holds the same sixteen jobs.
 
 use pgwake::postgres::{Purpose, Session};
 use pgwake::queue::{Queue, open_all};
@@ -6,7 +6,7 @@ use pgwake::queue::{Queue, open_all};
 use super::queue::{run, session_for};
 use super::{Db, database};
 
-/// The fixture of a library.
+/// The SQL that creates and fills a library's tables.
 pub fn fixture(name: &str) -> &'static str {
     match name {
         "river" => include_str!("../peers/fixtures/river.sql"),
@@ -29,12 +29,12 @@ pub async fn database_of(name: &str) -> Db {
     db
 }
 
-/// A session as the monitor has it.
+/// Opens a session like the sampler's.
 pub async fn monitor(db: &Db) -> Session {
     session_for(db, Purpose::Stats).await
 }
 
-/// The one queue that is found without any option.
+/// Finds the queues without naming a profile. Checks that `name` is the only one, and returns it.
 pub async fn the_one(session: &Session, name: &str) -> Queue {
     let mut found = open_all(session, &[]).await.unwrap_or_else(|e| panic!("{name}: {e}"));
     let names: Vec<&str> = found.iter().map(Queue::name).collect();

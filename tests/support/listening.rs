@@ -1,4 +1,4 @@
-//! A listen session of the program with everything it says.
+//! Runs pgwake's listener and records all its events.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::DEADLINE;
 use super::queue::conninfo;
 
-/// Every event, and a bell for the next one.
+/// The listener's events so far, and a signal for each new one.
 #[derive(Default)]
 pub struct Told {
     events: Mutex<Vec<Event>>,
@@ -34,7 +34,7 @@ impl Told {
         events.iter().filter_map(|e| if let Event::Wake(w) = e { Some(w.clone()) } else { None }).collect()
     }
 
-    /// Losses so far.
+    /// The error of each session lost so far.
     pub fn downs(&self) -> Vec<ErrorDetails> {
         self.listens()
             .into_iter()
@@ -42,7 +42,7 @@ impl Told {
             .collect()
     }
 
-    /// Waits for a state of all that was told.
+    /// Waits until `probe` finds something in the recorded events.
     pub async fn until<T>(&self, what: &str, mut probe: impl FnMut(&Self) -> Option<T>) -> T {
         let wait = async {
             loop {
@@ -64,7 +64,7 @@ pub struct Listening {
     state: watch::Receiver<ListenState>,
 }
 
-/// What a listener is when it is up.
+/// The details of a listener that is up.
 #[derive(Clone, Copy, Debug)]
 pub struct Up {
     pub generation: u64,
@@ -73,14 +73,14 @@ pub struct Up {
     pub phases: Phases,
 }
 
-/// The configuration for channels, in key=value form of the connection.
+/// A configuration that listens on `channels`. `text` is a key=value connection string.
 pub fn config(text: &str, channels: &[&str]) -> ListenConfig {
     let channels = channels.iter().map(|c| (*c).to_owned()).collect();
     ListenConfig::new(conninfo(text), channels).expect("channels")
 }
 
 impl Listening {
-    /// Starts, without waiting.
+    /// Starts a listener without waiting for it.
     pub fn start(config: ListenConfig) -> Self {
         let told = Arc::new(Told::default());
         let sink = told.clone();
@@ -95,19 +95,19 @@ impl Listening {
         Self { listener, told, state }
     }
 
-    /// Starts and waits until it is up.
+    /// Starts a listener and waits until it's up.
     pub async fn up(config: ListenConfig) -> (Self, Up) {
         let mut this = Self::start(config);
         let up = this.generation(1).await;
         (this, up)
     }
 
-    /// The state at this moment.
+    /// The listener's current state.
     pub fn now(&self) -> ListenState {
         self.state.borrow().clone()
     }
 
-    /// Waits for that session of the listener.
+    /// Waits until the listener is up with its `n`th session or a later one.
     pub async fn generation(&mut self, n: u64) -> Up {
         let is = |s: &ListenState| matches!(s, ListenState::Up { generation, .. } if *generation >= n);
         let state = timeout(DEADLINE, self.state.wait_for(is)).await;
@@ -117,7 +117,7 @@ impl Listening {
         Up { generation, pid, again: lost_at.is_some(), phases }
     }
 
-    /// Waits for a state that is not up.
+    /// Waits until the listener's state satisfies `is`.
     pub async fn state(&mut self, what: &str, is: impl FnMut(&ListenState) -> bool) -> ListenState {
         timeout(DEADLINE, self.state.wait_for(is))
             .await
@@ -127,7 +127,7 @@ impl Listening {
     }
 }
 
-/// A heartbeat quick enough for a test.
+/// Shortens the heartbeat's interval and deadline for a test.
 pub fn quick(mut config: ListenConfig) -> ListenConfig {
     config.heartbeat = Duration::from_millis(100);
     config.deadline = Duration::from_secs(2);

@@ -1,4 +1,4 @@
-//! A socket between the program and the server that counts what the server sends.
+//! A proxy between pgwake and the server that counts the bytes the server sends.
 #![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::path::PathBuf;
@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 
-/// Passes everything on.
+/// Forwards all traffic unchanged, and counts the bytes from the server.
 pub struct Meter {
     folder: tempfile::TempDir,
     bytes: Arc<AtomicU64>,
 }
 
 impl Meter {
-    /// Stands before the server of that socket.
+    /// Starts a meter in front of the server at `socket`.
     pub fn before(socket: PathBuf) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let listener = UnixListener::bind(folder.path().join(".s.PGSQL.5432")).expect("a socket");
@@ -42,12 +42,12 @@ impl Meter {
         Self { folder, bytes }
     }
 
-    /// Where to connect, in key=value form.
+    /// A key=value connection string that goes through the meter.
     pub fn conninfo(&self, dbname: &str) -> String {
         format!("host={} port=5432 user=postgres dbname={dbname}", self.folder.path().display())
     }
 
-    /// Bytes since the last time it was asked.
+    /// The bytes that the server has sent since the last call.
     pub fn taken(&self) -> u64 {
         self.bytes.swap(0, Ordering::SeqCst)
     }

@@ -1,8 +1,8 @@
-//! What the database tests share: one throwaway server for the whole test binary, a fresh database for
-//! each test, and a way to wait for a state without sleeping for luck.
+//! Shared by the database tests: one throwaway server per test binary, a fresh database per test, and a way to
+//! wait for a condition without a fixed sleep.
 //!
-//! The server is a static, and statics are never dropped: when the test binary ends, in whatever way,
-//! the server's reaper stops it and removes its folder.
+//! The server is a static, so it's never dropped. However the test binary ends, the server's reaper stops it and
+//! removes its folder.
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use pgwake::demo::{Halt, Options, Server};
 use tokio_postgres::{Client, NoTls};
 
-/// Long enough for two busy cores; a test that passes never waits for it.
+/// Long enough for two busy cores. A passing test never waits this long.
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
 /// The server of this test binary. Tests that stop or crash a server start their own.
@@ -33,7 +33,7 @@ pub fn server() -> &'static Server {
     })
 }
 
-/// Options for a server that begins with a copy of a cluster. Creating one takes ten times as long.
+/// Options for a server that starts from a copy of a cluster. Creating a cluster takes ten times as long.
 pub fn copied() -> Options {
     static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
         let options = Options { password: Some(PASSWORD.clone()), ..Options::default() };
@@ -62,33 +62,33 @@ pub fn on_tcp(options: Options) -> Server {
     Server::start(options).expect("a throwaway server")
 }
 
-/// The way to it over TCP.
+/// A connection string that reaches `server` over TCP.
 pub fn tcp_conninfo(server: &Server, db: &str) -> String {
     format!("host=127.0.0.1 port={} user=postgres password={} dbname={db}", server.port(), *PASSWORD)
 }
 
-/// A database that no other test knows.
+/// A database that belongs to one test.
 pub struct Db {
     pub name: String,
     conninfo: String,
 }
 
-/// Makes a fresh database on the server of this test binary.
+/// Creates a fresh database on this test binary's server.
 pub async fn database() -> Db {
     database_on(server()).await
 }
 
-/// Makes a fresh database on a server of the test's own.
+/// Creates a fresh database on `server`.
 pub async fn database_on(server: &Server) -> Db {
     copy_of("template1", server).await
 }
 
-/// Copies a database to which nobody is connected.
+/// Copies the database `template`. No session may be connected to it.
 pub async fn copy_of(template: &str, server: &Server) -> Db {
     static NEXT: AtomicU32 = AtomicU32::new(1);
     let name = format!("test_{}", NEXT.fetch_add(1, Ordering::Relaxed));
     let admin = connect(&server.conninfo("postgres")).await;
-    // before 15 a database is made between two checkpoints, which takes a while
+    // Before PostgreSQL 15, CREATE DATABASE waits for two checkpoints, which takes a while.
     admin.batch_execute("SET statement_timeout = 0").await.expect("a setting");
     admin
         .batch_execute(&format!("CREATE DATABASE {name} TEMPLATE {template}"))
@@ -98,18 +98,18 @@ pub async fn copy_of(template: &str, server: &Server) -> Db {
 }
 
 impl Db {
-    /// Connects to it, in key=value form.
+    /// The database's key=value connection string.
     pub fn conninfo(&self) -> &str {
         &self.conninfo
     }
 
-    /// A session of its own.
+    /// Opens a new session in this database.
     pub async fn connect(&self) -> Client {
         connect(&self.conninfo).await
     }
 }
 
-/// A session whose connection runs in a task of its own.
+/// Opens a session, and runs its connection in a background task.
 pub async fn connect(conninfo: &str) -> Client {
     let (client, connection) = tokio_postgres::connect(conninfo, NoTls).await.expect("a connection");
     tokio::spawn(connection);
@@ -122,7 +122,7 @@ pub async fn backend_pid(client: &Client) -> u32 {
     u32::try_from(pid).unwrap()
 }
 
-/// Asks again and again until the answer is there; fails the test, with `what`, when it takes too long.
+/// Polls `probe` until it returns a value. After `deadline`, fails the test with the message `what`.
 pub async fn wait_until<T>(what: &str, deadline: Duration, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
     let end = Instant::now() + deadline;
     loop {

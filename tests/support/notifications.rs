@@ -1,4 +1,4 @@
-//! A plain listener, to hear what really goes over the wire.
+//! A plain listener that shows which notifications the server really sends.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -13,7 +13,7 @@ pub struct Ears {
 }
 
 impl Ears {
-    /// Listens; committed when this returns.
+    /// Listens on `channels`. Each LISTEN is committed when this returns.
     pub async fn on(conninfo: &str, channels: &[&str]) -> Self {
         let (client, mut connection) =
             tokio_postgres::connect(conninfo, NoTls).await.expect("a connection");
@@ -33,8 +33,8 @@ impl Ears {
         Self { client, heard }
     }
 
-    /// All that was committed before this call and not taken yet. The server hands notifications to an
-    /// idle listener before it answers its next statement, so the answer marks the end.
+    /// Takes the notifications that were committed before this call. The server delivers them to an idle listener
+    /// before it answers the next statement, so that answer marks the end.
     pub async fn take(&self) -> Vec<(String, String)> {
         for _ in 0..2 {
             self.client.simple_query("SELECT 1").await.expect("an answer");

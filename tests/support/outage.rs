@@ -1,6 +1,9 @@
-//! An outage under a running dashboard and a running worker, and what has to hold in all of them: nobody exits,
-//! nobody spins, the head line tells the truth in time, everything comes back by itself, no session is left over,
-//! every job is done once, and `q` leaves at once while it lasts.
+//! Causes an outage while a dashboard and a worker run, and checks what must hold in every outage:
+//!
+//! * Neither program exits or busy-loops.
+//! * The dashboard reports the outage in time, and `q` still quits promptly.
+//! * Both programs recover by themselves and leak no sessions.
+//! * Every job runs exactly once.
 
 #![allow(dead_code)]
 
@@ -16,15 +19,15 @@ use super::program::{self, Screen};
 use super::support::queue::{number, run};
 use super::support::{DEADLINE, Db, database_on, on_tcp, wait_until};
 
-/// A fault that can be noticed is told within this time.
+/// The time limit for reporting a fault that causes an error.
 pub const AT_ONCE: Duration = Duration::from_secs(2);
-/// One that says nothing, within this.
+/// The time limit for reporting a silent fault, such as a frozen session.
 pub const SILENT: Duration = Duration::from_secs(10);
-/// How long an outage lasts after it was told.
+/// How long an outage lasts after the dashboard has reported it.
 const LASTS: Duration = Duration::from_secs(4);
-/// Longest that `q` may take.
+/// The time limit for quitting with `q`.
 const LEAVES: Duration = Duration::from_secs(2);
-/// Share of a core that either program may use while it lasts.
+/// The share of a core that each program may use during an outage.
 const CALM: f64 = 0.10;
 
 /// A server, a dashboard and a worker that runs a command for each job.
@@ -32,7 +35,7 @@ pub struct Stage {
     pub server: Server,
     pub db: Db,
     pub screen: Screen,
-    /// What connects, in key=value form.
+    /// The key=value connection string that both programs use.
     pub text: String,
     worker: Child,
     log: PathBuf,
@@ -40,19 +43,19 @@ pub struct Stage {
     wanted: i64,
 }
 
-/// How an outage is to be told.
+/// How the dashboard must report an outage.
 pub struct Outage {
-    /// Its name, in the table of outages.
+    /// The outage's name in the table of results.
     pub name: &'static str,
-    /// Within this time.
+    /// The time limit for reporting it.
     pub within: Duration,
-    /// By the screen, of which the two head lines come first.
+    /// Checks whether the text of the screen reports the outage.
     pub says: fn(&str) -> bool,
-    /// Whether it lasts until it is mended; otherwise it is over by itself.
+    /// Whether the outage lasts until the test fixes it. If not, it ends by itself.
     pub lasts: bool,
 }
 
-/// A session as soon as the server takes one.
+/// Opens a session, retrying until the server accepts it.
 async fn patiently(conninfo: &str) -> Client {
     let attempt = async || tokio_postgres::connect(conninfo, tokio_postgres::NoTls).await.ok();
     let (client, connection) = wait_until("a session", DEADLINE, attempt).await;
@@ -60,12 +63,12 @@ async fn patiently(conninfo: &str) -> Client {
     client
 }
 
-/// By its socket, as superuser.
+/// The connection string for the superuser on the server's Unix socket.
 pub async fn plainly(_: &Server, db: &Db) -> String {
     db.conninfo().to_owned()
 }
 
-/// Processor time of a process so far.
+/// The CPU time that a process has used so far.
 fn busy(pid: u32) -> Duration {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("a living process");
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
@@ -73,24 +76,24 @@ fn busy(pid: u32) -> Duration {
     Duration::from_millis(ticks * 10)
 }
 
-/// The first line of a screen, the tabs and the verdict.
+/// The top three lines of the screen, down to the headline.
 pub fn head(text: &str) -> String {
     text.lines().take(3).collect::<Vec<_>>().join("\n")
 }
 
-/// Whether all is well, by the head lines.
+/// Whether the top of the screen shows a working listener, fresh figures and a healthy queue.
 pub fn is_well(text: &str) -> bool {
     let head = head(text);
     head.contains("● listening") && !head.contains("s old") && head.contains("\n ✔ healthy")
 }
 
 impl Stage {
-    /// Starts all three; `way` makes the connection string of the two programs from that of the database.
+    /// Starts the server, the dashboard and the worker. `way` builds the connection string for both programs.
     pub async fn new(settings: &[(&str, &str)], way: impl AsyncFnOnce(&Server, &Db) -> String) -> Self {
         Self::with(settings, way, &[]).await
     }
 
-    /// The same with an environment for the two programs.
+    /// Starts the server, the dashboard and the worker, with extra environment variables for both programs.
     pub async fn with(
         settings: &[(&str, &str)],
         way: impl AsyncFnOnce(&Server, &Db) -> String,
@@ -129,34 +132,34 @@ impl Stage {
         stage
     }
 
-    /// A session of the test's own, past whatever is between.
+    /// Opens a direct session in the test's database, bypassing any proxy.
     pub async fn admin(&self) -> Client {
         patiently(self.db.conninfo()).await
     }
 
-    /// The same in another database, for what cannot be done from within.
+    /// Opens a direct session in the database `postgres`, for work that can't be done inside the test's database.
     pub async fn outside(&self) -> Client {
         patiently(&self.server.conninfo("postgres")).await
     }
 
-    /// Ten jobs more.
+    /// Enqueues ten more jobs.
     pub async fn enqueue(&mut self) {
         run(&self.admin().await, "select pgwake.enqueue('mail', '{}') from generate_series(1, 10)").await;
         self.wanted += 10;
     }
 
-    /// How many there are.
+    /// How many jobs have been enqueued.
     pub fn wanted(&self) -> i64 {
         self.wanted
     }
 
-    /// The table was made anew: what was in it is gone by somebody's hand, and what is wanted begins anew.
+    /// Forgets all jobs so far. Call this after dropping and recreating the table.
     pub fn begin_anew(&mut self) {
         self.wanted = 0;
         fs::write(&self.effects, "").unwrap();
     }
 
-    /// Until all that was enqueued is done, each once.
+    /// Waits until every enqueued job is done, and checks that each ran once.
     pub async fn until_all_done(&self) {
         let client = self.admin().await;
         let done = "select count(*) from pgwake.jobs where status = 'done'";
@@ -173,13 +176,14 @@ impl Stage {
         assert_eq!((all as i64, ran.len() as i64), (self.wanted, self.wanted), "each ran once: {text}");
     }
 
-    /// Sessions of the two programs.
+    /// Counts the sessions of the dashboard and the worker.
     pub async fn sessions(&self) -> i64 {
         let sql = "select count(*) from pg_stat_activity where application_name like 'pgwake/%'";
         number(&self.outside().await, sql).await
     }
 
-    /// One to watch with, one for the slow lane, one to listen with, one for actions; the worker has two.
+    /// Waits until there are six sessions. The worker has two. The dashboard has one each for the fast sampler, the
+    /// slow sampler, LISTEN and operations.
     async fn until_settled(&self) {
         wait_until("as many sessions as ever", DEADLINE, async || {
             (self.sessions().await == 6).then_some(())
@@ -187,13 +191,13 @@ impl Stage {
         .await;
     }
 
-    /// Pids of their sessions of one purpose.
+    /// The backend pids of both programs' sessions with this purpose.
     pub async fn pids(&self, purpose: &str) -> Vec<i32> {
         let sql = format!("select pid from pg_stat_activity where application_name ~ '^pgwake/{purpose}'");
         self.outside().await.query(&sql, &[]).await.unwrap().iter().map(|r| r.get(0)).collect()
     }
 
-    /// Ends all their sessions.
+    /// Terminates all sessions of both programs.
     pub async fn terminate(&self) {
         let sql =
             "select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'pgwake/%'";
@@ -207,7 +211,8 @@ impl Stage {
         (of(self.screen.pid(), screen), of(self.worker.id(), worker))
     }
 
-    /// Breaks, looks at everything, mends, looks again; then breaks once more and leaves.
+    /// Causes the outage and checks both programs, then fixes it and checks that they recover. Finally causes it
+    /// again and checks that both can exit during it.
     pub async fn survives(
         mut self,
         outage: Outage,
@@ -222,7 +227,7 @@ impl Stage {
         let said = head(&text);
 
         let since = (Instant::now(), busy(self.screen.pid()), busy(self.worker.id()));
-        // a time to look at, not to wait for something: nobody may spin, or change the tale
+        // Watch for a fixed time: neither program may busy-loop, and a lasting outage must never look healthy.
         while since.0.elapsed() < LASTS {
             let text = self.screen.text();
             assert!(!outage.lasts || !is_well(&text), "{}: a false light\n{}", outage.name, head(&text));
@@ -292,7 +297,7 @@ impl Drop for Stage {
     }
 }
 
-/// What the head lines say, without what they always say.
+/// Summarizes the top of the screen for the table of results: the status light and the lines below it.
 fn words(head: &str) -> String {
     let (first, second) = head.split_once('\n').unwrap_or((head, ""));
     let light = first.find(['✖', '▲', '○', '●']).map_or("", |at| &first[at..]);

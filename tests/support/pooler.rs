@@ -9,7 +9,7 @@ use pgwake::demo::Server;
 
 use super::support::wait_until;
 
-/// One that runs; it goes with this value.
+/// A running PgBouncer. Dropping it kills the process.
 pub struct Pooler {
     child: Child,
     port: u16,
@@ -21,12 +21,12 @@ fn id(what: &str) -> u32 {
 }
 
 impl Pooler {
-    /// Starts one in `mode`, `session` or `transaction`, with ten server sessions.
+    /// Starts PgBouncer with the pool mode `mode` and ten server sessions.
     pub async fn start(server: &Server, mode: &str) -> Self {
         Self::with(server, mode, "default_pool_size = 10\n").await
     }
 
-    /// Starts one with these lines in its configuration.
+    /// Starts PgBouncer with extra `lines` in its configuration.
     pub async fn with(server: &Server, mode: &str, lines: &str) -> Self {
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let folder = server.folder().join(format!("pooler-{port}"));
@@ -70,7 +70,7 @@ impl Pooler {
         pooler
     }
 
-    /// Through it, to that database.
+    /// A connection string that reaches `db` through the pooler.
     pub fn conninfo(&self, db: &str) -> String {
         format!("host=127.0.0.1 port={} user=postgres dbname={db} sslmode=disable", self.port)
     }

@@ -1,4 +1,4 @@
-//! The real binary: run for its output, or in a pseudo-terminal that an emulator reads.
+//! Runs the real binary, either to capture its output or in a pseudo-terminal that an emulator reads.
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -12,13 +12,13 @@ use std::time::{Duration, Instant};
 
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
-/// Long enough for two busy cores; a test that passes never waits for it.
+/// Long enough for two busy cores. A passing test never waits this long.
 pub const LIMIT: Duration = Duration::from_secs(30);
 
-/// Longer than any run of a test takes.
+/// Longer than any test runs the binary.
 const ENDLESS: Duration = Duration::from_secs(120);
 
-/// What a run printed.
+/// The exit code and output of a run.
 #[derive(Debug)]
 pub struct Ran {
     pub code: i32,
@@ -30,7 +30,7 @@ fn home() -> PathBuf {
     PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("home-{}", std::process::id()))
 }
 
-/// The environment of a test: nothing of the person's own.
+/// The environment for the binary. Only `PATH` comes from the user's own.
 fn clean_env() -> Vec<(String, String)> {
     let home = home();
     std::fs::create_dir_all(&home).unwrap();
@@ -53,7 +53,7 @@ pub fn run(args: &[&str], env: &[(&str, &str)], input: &str) -> Ran {
     run_within(ENDLESS, args, env, input)
 }
 
-/// Runs the binary without a terminal, and kills it after this time: then the exit code is -1.
+/// Runs the binary without a terminal. After `limit` it's killed, and the exit code is -1.
 pub fn run_within(limit: Duration, args: &[&str], env: &[(&str, &str)], input: &str) -> Ran {
     let mut child = Command::new(env!("CARGO_BIN_EXE_pgwake"))
         .args(args)
@@ -69,7 +69,7 @@ pub fn run_within(limit: Duration, args: &[&str], env: &[(&str, &str)], input: &
     // A program that fails early does not read its input.
     let _ = stdin.write_all(input.as_bytes());
     drop(stdin);
-    // One that does not end by itself is ended: the test fails instead of standing still.
+    // Kill a program that doesn't exit, so that the test fails instead of hanging.
     let (ended, watch) = std::sync::mpsc::channel::<()>();
     let pid = child.id().to_string();
     std::thread::spawn(move || {
@@ -86,7 +86,7 @@ pub fn run_within(limit: Duration, args: &[&str], env: &[(&str, &str)], input: &
     }
 }
 
-/// The emulator has no use for a screen without cells.
+/// The emulator needs at least one row and one column.
 fn cells(n: u16) -> NonZero<u16> {
     NonZero::new(n).unwrap_or(NonZero::<u16>::MIN)
 }
@@ -110,7 +110,7 @@ impl Screen {
         Self::spawn(command, env, size)
     }
 
-    /// Runs a script of the shell; the binary is `$PGWAKE`.
+    /// Runs a shell script, in which `$PGWAKE` is the path of the binary.
     pub fn shell(script: &str, env: &[(&str, &str)], size: (u16, u16)) -> Self {
         let mut command = CommandBuilder::new("sh");
         command.args(["-c", script]);
@@ -154,7 +154,7 @@ impl Screen {
     /// Closes the terminal, as a terminal emulator or sshd does when it dies: nothing can be read or written any more.
     pub fn close(&mut self) {
         self.closed.store(true, Ordering::SeqCst);
-        // The reader sees it when something comes: an echo, or a frame of another size.
+        // The reader checks the flag only when output arrives, so provoke an echo or a redraw.
         self.resize(101, 31);
         let _ = self.writer.write_all(b" ");
         self.reader.take().unwrap().join().unwrap();
@@ -175,7 +175,7 @@ impl Screen {
         self.parser.lock().unwrap().screen().alternate_screen()
     }
 
-    /// Waits until the screen says so; fails with what it shows instead.
+    /// Waits until the screen's text satisfies `seen`. On a timeout, fails and prints the screen.
     pub fn wait(&self, what: &str, mut seen: impl FnMut(&str) -> bool) -> String {
         let end = Instant::now() + LIMIT;
         loop {
@@ -210,8 +210,7 @@ impl Screen {
         self.child.process_id().unwrap()
     }
 
-    /// Waits until the emulator has read that the alternate screen was left: its last bytes may come after
-    /// the program's end.
+    /// Waits until the emulator has left the alternate screen. The program's last bytes may arrive after it exits.
     pub fn wait_given_back(&self) {
         let end = Instant::now() + LIMIT;
         while self.is_alternate() {
@@ -220,7 +219,7 @@ impl Screen {
         }
     }
 
-    /// Waits for the end and gives the exit code and how long it took.
+    /// Waits for the program to exit. Returns its exit code and how long the wait took.
     pub fn end(&mut self) -> (u32, Duration) {
         let began = Instant::now();
         loop {

@@ -1,4 +1,4 @@
-//! A socket between the program and the server, to hold back, change or delay what passes.
+//! Proxies between pgwake and the server that hold back, change or delay the traffic.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use tokio::net::{TcpListener, UnixListener, UnixStream};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 
-/// A server that is far away: a folder with a socket that answers `round_trip` later than the server's own.
-/// Remove the folder to end it.
+/// Simulates a distant server. Returns a folder with a socket that adds `round_trip` to each round trip.
+/// Drop the folder to remove the socket.
 pub fn far_away(socket: PathBuf, round_trip: Duration) -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let listener = UnixListener::bind(folder.path().join(".s.PGSQL.5432")).expect("a socket");
@@ -27,7 +27,7 @@ pub fn far_away(socket: PathBuf, round_trip: Duration) -> tempfile::TempDir {
     folder
 }
 
-/// Passes everything on this much later, however much is on its way.
+/// Forwards all data with a fixed delay, no matter how much is in flight.
 async fn delayed(
     mut from: impl AsyncRead + Unpin + Send + 'static,
     mut to: impl AsyncWrite + Unpin,
@@ -50,7 +50,7 @@ async fn delayed(
     }
 }
 
-/// Passes everything on, but what `edit` is told to touch.
+/// A proxy that can hold back or edit the requests that contain a given word.
 pub struct Proxy {
     folder: tempfile::TempDir,
     hold: watch::Sender<bool>,
@@ -60,7 +60,7 @@ pub struct Proxy {
 }
 
 impl Proxy {
-    /// Stands before the server of that socket. Requests that hold `word` wait while [`Proxy::hold`] is
+    /// Starts a proxy in front of the server at `socket`. Requests that contain `word` wait while [`Proxy::hold`] is
     /// on, and then go through `edit`.
     pub fn before(socket: PathBuf, word: &'static [u8], edit: fn(&mut [u8])) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
@@ -120,27 +120,27 @@ impl Proxy {
         Self { folder, hold, mute, open, caught }
     }
 
-    /// Passes the next request with the word on, and ends its connection after the commit, without an answer.
+    /// Forwards the next request with the word, but drops the answer and closes the connection after the commit.
     pub fn lose_next_answer(&self) {
         self.mute.store(true, Ordering::SeqCst);
     }
 
-    /// Where to connect, in key=value form.
+    /// A key=value connection string that goes through the proxy.
     pub fn conninfo(&self, dbname: &str) -> String {
         format!("host={} port=5432 user=postgres dbname={dbname}", self.folder.path().display())
     }
 
-    /// Holds requests with the word back, or lets them go.
+    /// Starts or stops holding back the requests that contain the word.
     pub fn hold(&self, on: bool) {
         self.hold.send_replace(on);
     }
 
-    /// Waits until that many requests with the word have come.
+    /// Waits until `n` requests with the word have arrived.
     pub async fn caught(&self, n: usize) {
         self.caught.clone().wait_for(|caught| *caught >= n).await.expect("the proxy lives");
     }
 
-    /// Connections that the program holds open.
+    /// How many connections pgwake has open through the proxy.
     pub fn open(&self) -> usize {
         self.open.load(Ordering::SeqCst)
     }
@@ -153,7 +153,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// Passes this many bytes of answers a second.
+    /// Starts a link to the server at `socket`. Only the server's answers are throttled.
     pub async fn to(socket: PathBuf, bytes_per_second: f64) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let port = listener.local_addr().expect("an address").port();
@@ -201,12 +201,12 @@ impl Link {
         Self { port, lose }
     }
 
-    /// Where to connect, in key=value form.
+    /// A key=value connection string that goes through the link.
     pub fn conninfo(&self, dbname: &str) -> String {
         format!("host=127.0.0.1 port={} user=postgres dbname={dbname} sslmode=disable", self.port)
     }
 
-    /// So many times a connection breaks instead of answering a request that holds the word.
+    /// For the next `times` requests that contain `word`, closes the connection instead of answering.
     pub fn lose_answers_to(&self, word: &'static str, times: usize) {
         self.lose.send_replace((word, times));
     }

@@ -1,4 +1,4 @@
-//! Databases with the schema `pgwake`, sessions of the program itself, and words for its queues.
+//! Helpers for migrated databases, pgwake's own sessions, and common actions on queues.
 
 use std::time::Duration;
 
@@ -13,26 +13,26 @@ use super::{Db, copy_of, database, server};
 
 /// A lease that outlasts every test.
 pub const LONG: Duration = Duration::from_secs(600);
-/// A lease that is over as soon as it is given.
+/// A lease that expires immediately.
 pub const OVER: Duration = Duration::ZERO;
 
-/// As the program would resolve it, with an empty environment.
+/// Resolves a connection string as pgwake does, with an empty environment.
 pub fn conninfo(text: &str) -> Conninfo {
     let options = Options { conninfo: Some(text.to_owned()), ..Options::default() };
     Conninfo::resolve(&options, &|_| None).expect("a connection string")
 }
 
-/// A session of the program.
+/// Opens a session like a worker's.
 pub async fn session(db: &Db) -> Session {
     session_for(db, Purpose::Work).await
 }
 
-/// A session of the program for one purpose.
+/// Opens one of pgwake's own sessions, set up for `purpose`.
 pub async fn session_for(db: &Db, purpose: Purpose) -> Session {
     Session::connect(&conninfo(db.conninfo()), purpose).await.expect("a session")
 }
 
-/// A fresh database with the schema. It's a copy, because that takes the server less time than all migrations.
+/// A fresh, migrated database. It's copied from a template, which is faster than running all migrations.
 pub async fn migrated() -> Db {
     static TEMPLATE: OnceCell<Db> = OnceCell::const_new();
     let template = TEMPLATE
@@ -45,14 +45,14 @@ pub async fn migrated() -> Db {
     copy_of(&template.name, server()).await
 }
 
-/// Puts the schema into a database.
+/// Runs all migrations in a database.
 pub async fn migrate_in(db: &Db) {
     let session = session_for(db, Purpose::Command).await;
     queue::migrate(&session).await.expect("a migration");
     session.close().await;
 }
 
-/// A fresh database with the schema, a session in it, and one of the built-in queues.
+/// A fresh, migrated database, a session in it, and one of the built-in queues.
 pub async fn with_queue(profile: &str) -> (Db, Session, Queue) {
     let db = migrated().await;
     let session = session(&db).await;
@@ -60,33 +60,32 @@ pub async fn with_queue(profile: &str) -> (Db, Session, Queue) {
     (db, session, queue)
 }
 
-/// One of the built-in queues.
+/// Opens the queue of a built-in profile.
 pub async fn open(session: &Session, profile: &str) -> Queue {
     open_profile(session, builtin(profile).expect("a built-in profile").expect("a valid profile")).await
 }
 
-/// The queue of a profile.
 pub async fn open_profile(session: &Session, profile: Profile) -> Queue {
     Queue::open(session, profile).await.unwrap_or_else(|e| panic!("{e}"))
 }
 
-/// One value as text; `None` for null and for no row.
+/// Runs a query and returns its single value as text, or `None` for null or no row.
 pub async fn ask(client: &Client, sql: &str) -> Option<String> {
     let sql = format!("select (x.v)::text from ({sql}) as x(v)");
     client.query_opt(&sql, &[]).await.unwrap_or_else(|e| panic!("{sql}: {e:?}")).and_then(|row| row.get(0))
 }
 
-/// A number.
+/// Runs a query that returns a single integer.
 pub async fn number(client: &Client, sql: &str) -> i64 {
     ask(client, sql).await.expect("a number").parse().expect("a number")
 }
 
-/// Runs statements.
+/// Runs SQL statements, and panics on an error.
 pub async fn run(client: &Client, sql: &str) {
     client.batch_execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e:?}"));
 }
 
-/// Runs printed migrations as psql does: what works beside the traffic refuses to share a transaction.
+/// Runs printed migrations as psql would. Concurrent statements are sent alone: they can't run in a transaction.
 pub async fn by_hand(client: &Client, sql: &str) -> Result<(), tokio_postgres::Error> {
     let mut together = String::new();
     for statement in sql.split("\n\n") {
@@ -100,7 +99,7 @@ pub async fn by_hand(client: &Client, sql: &str) -> Result<(), tokio_postgres::E
     client.batch_execute(&together).await
 }
 
-/// The SQLSTATE of a refusal; panics when the statement was accepted.
+/// Runs a statement that must fail, and returns its SQLSTATE.
 pub async fn refusal(client: &Client, sql: &str) -> String {
     match client.batch_execute(sql).await {
         Ok(()) => panic!("accepted: {sql}"),
@@ -108,13 +107,13 @@ pub async fn refusal(client: &Client, sql: &str) -> String {
     }
 }
 
-/// Adds `n` jobs that are due now; their ids in order.
+/// Adds `n` jobs that are due now, and returns their ids in order.
 pub async fn fill(session: &Session, queue: &Queue, n: usize) -> Vec<String> {
     let job = NewJob { job_type: "mail".into(), payload: "{}".into(), ..NewJob::default() };
     queue.enqueue(session, &vec![job; n]).await.expect("jobs")
 }
 
-/// Claims for `holder` with a lease.
+/// Claims up to `n` jobs for the worker `holder`.
 pub async fn claim(session: &Session, queue: &Queue, holder: &str, n: usize, lease: Duration) -> Vec<Job> {
     queue.claim_with(session, &ClaimRequest::new(holder, n, lease)).await.expect("a claim").jobs
 }
@@ -126,7 +125,7 @@ pub async fn claim_one(session: &Session, queue: &Queue, holder: &str, lease: Du
     jobs.remove(0)
 }
 
-/// The whole row as it stands, as text.
+/// A job's whole row, as text.
 pub async fn row(client: &Client, queue: &Queue, id: &str) -> String {
     let p = queue.profile();
     ask(client, &format!("select t from {} t where {}::text = '{id}'", p.relation(), p.id()))
@@ -134,12 +133,11 @@ pub async fn row(client: &Client, queue: &Queue, id: &str) -> String {
         .unwrap_or_else(|| panic!("no row {id}"))
 }
 
-/// What identifies a claim.
+/// The job id and the lease token, which together identify a claim.
 pub fn key(job: &Job) -> (String, String) {
     (job.id.clone(), job.token.clone())
 }
 
-/// The ids of jobs, in their order.
 pub fn ids(jobs: &[Job]) -> Vec<&str> {
     jobs.iter().map(|j| j.id.as_str()).collect()
 }
@@ -168,7 +166,7 @@ pub const DESCRIBED: &str = "
         sent_at timestamptz);
     create index on public.messages ((coalesce(next_attempt_at, created_at)), id) where status in ('PENDING', 'PROCESSING');";
 
-/// Every built-in profile, each with its table in a database of its own.
+/// The queues of the profiles `jobs`, `outbox` and `jobs-plain`, each in its own database.
 pub async fn every_builtin() -> Vec<(Db, Session, Queue)> {
     let mut all = vec![with_queue("jobs").await, with_queue("outbox").await];
     let db = migrated().await;
@@ -179,12 +177,12 @@ pub async fn every_builtin() -> Vec<(Db, Session, Queue)> {
     all
 }
 
-/// Who releases, in tests.
+/// The operator and the reason that tests record with an operation.
 pub fn audit() -> Audit {
     Audit { operator: "ann@desk".into(), reason: "holder is dead".into() }
 }
 
-/// The job as a person sees it now.
+/// The job as a preview would show it now.
 pub async fn shown(session: &Session, queue: &Queue, id: &str) -> ShownJob {
     queue.find_to_change(session, id).await.expect("a job").unwrap_or_else(|| panic!("no job {id}"))
 }
@@ -193,7 +191,7 @@ pub async fn shown(session: &Session, queue: &Queue, id: &str) -> ShownJob {
 pub async fn act(session: &Session, queue: &Queue, action: JobAction, seen: &ShownJob) -> bool {
     let change = Change { action, many: false, live: true, wake: true, audit: &audit() };
     match queue.change(session, change, std::slice::from_ref(seen)).await {
-        // it moves to another partition at this moment
+        // The row is moving to another partition right now.
         Err(e) if e.is_retryable() => false,
         changed => changed.expect("a change").jobs == 1,
     }
@@ -217,7 +215,7 @@ pub async fn release_expired(session: &Session, queue: &Queue, workers: Option<&
     act_on_all(session, queue, JobAction::Release, &only).await.iter().sum()
 }
 
-/// One of the leases in the list.
+/// Finds the lease of job `id` in the queue's list of leases.
 pub async fn lease_of(session: &Session, queue: &Queue, id: &str) -> Lease {
     let leases = queue.leases(session, 1_000).await.expect("leases");
     leases.into_iter().find(|l| l.id == id).unwrap_or_else(|| panic!("{id} isn't leased"))

@@ -1,4 +1,4 @@
-//! Somebody else's table, of whatever types and names, behind a profile in a file.
+//! A custom queue table with its own column names and configurable types, described by a profile file.
 #![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::io::Write;
@@ -16,7 +16,7 @@ use super::program::{Ran, run};
 use super::support::Db;
 use super::support::queue::{conninfo, migrated, open_profile, run as sql, session};
 
-/// The types of a table, and what stands before and behind its making.
+/// The table's column types and profile options, and SQL to run before and after creating it.
 pub struct Shape {
     pub before: &'static str,
     pub schema: &'static str,
@@ -53,7 +53,7 @@ impl Default for Shape {
     }
 }
 
-/// A database with the table, and all that is needed to look at it and to work on it.
+/// A database with the custom table, plus the sessions, the queue and the profile file for it.
 pub struct Shop {
     pub db: Db,
     pub client: Client,
@@ -85,12 +85,12 @@ pub fn profile_of(file: &NamedTempFile) -> Profile {
     Profile::find(file.path().to_str().unwrap()).unwrap_or_else(|e| panic!("{e}"))
 }
 
-/// Makes the table in a fresh database.
+/// Creates the table in a fresh database.
 pub async fn shop(shape: Shape) -> Shop {
     shop_in(migrated().await, shape).await
 }
 
-/// Makes the table.
+/// Creates the table in `db`.
 pub async fn shop_in(db: Db, shape: Shape) -> Shop {
     let client = db.connect().await;
     let Shape { before, schema, id, kind, body, state, time, count, holder, partition, after, .. } = &shape;
@@ -115,7 +115,7 @@ impl Shop {
         sql(&self.client, text).await;
     }
 
-    /// The program on this table.
+    /// Runs pgwake on this table.
     pub fn run(&self, args: &[&str]) -> Ran {
         self.run_with(args, &[])
     }
@@ -124,28 +124,28 @@ impl Shop {
         run_on(self.db.conninfo(), &self.profile, args, env)
     }
 
-    /// `status --json`, the entry of the queue.
+    /// This queue's entry in the output of `status --json`.
     pub fn status(&self) -> Value {
         status_of(&self.run(&["status", "--json"]))
     }
 
-    /// What the slow lane answers.
+    /// A slow sampler for this table.
     pub fn slow(&self) -> SlowSampler {
         slow(self.db.conninfo(), profile_of(&self.profile))
     }
 
-    /// The list of all jobs, as the screen has it.
+    /// The list of all jobs, as the dashboard gets it.
     pub async fn jobs(&self) -> JobList {
         jobs(&mut self.slow(), "shop").await
     }
 
-    /// One job in full, with the beginning of its payload.
+    /// A job's details, including the start of its payload.
     pub async fn job(&self, id: &str) -> JobDetail {
         job(&mut self.slow(), "shop", id).await
     }
 }
 
-/// The program with a profile of a file.
+/// Runs pgwake with a profile file.
 pub fn run_on(conninfo: &str, profile: &NamedTempFile, args: &[&str], env: &[(&str, &str)]) -> Ran {
     let profile = profile.path().to_str().unwrap();
     let (end, args) = match args.iter().position(|a| *a == "--") {
@@ -180,13 +180,13 @@ pub async fn job(slow: &mut SlowSampler, queue: &str, id: &str) -> JobDetail {
     }
 }
 
-/// Every figure of a queue that is not known, with the reason.
+/// Lists a queue's figures that are unexpectedly unknown, each with the reason.
 pub fn unknown(status: &Value) -> Vec<String> {
     let members = status.as_object().unwrap().iter();
     let not = |v: &Value| v.get("reason").map(|r| r.to_string());
     members
         .filter_map(|(name, v)| Some(format!("{name}: {}", not(v)?)))
-        // what has no meaning for a table of somebody else's, on a quiet server
+        // These reasons are normal for a custom table on a quiet server.
         .filter(|line| {
             [
                 "not a standby",
@@ -202,7 +202,7 @@ pub fn unknown(status: &Value) -> Vec<String> {
         .collect()
 }
 
-/// What a figure of a queue says.
+/// The integer value of a figure in a queue's status.
 pub fn figure(status: &Value, name: &str) -> i64 {
     status[name]["value"].as_i64().unwrap_or_else(|| panic!("{name}: {}", status[name]))
 }

@@ -12,10 +12,10 @@ pub struct Pair {
     pub standby: Server,
 }
 
-/// The name that the standby has at its primary: its slot, and its line in `pg_stat_replication`.
+/// The name of the standby's slot, and its name in the primary's `pg_stat_replication`.
 pub const NAME: &str = "second";
 
-/// Makes both. The standby reads from a physical slot.
+/// Starts a primary and its standby. The standby streams from a physical slot.
 pub async fn pair(settings: &[(&str, &str)]) -> Pair {
     let owned =
         |all: &[(&str, &str)]| all.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
@@ -34,7 +34,7 @@ pub async fn pair(settings: &[(&str, &str)]) -> Pair {
         ("primary_slot_name", NAME),
         ("cluster_name", NAME),
         ("wal_retrieve_retry_interval", "100ms"),
-        // in whole seconds; 0 would be never
+        // This setting counts whole seconds, and 0 turns it off.
         ("wal_receiver_status_interval", "1s"),
     ];
     all.extend(settings);
@@ -52,7 +52,7 @@ pub async fn pair(settings: &[(&str, &str)]) -> Pair {
 }
 
 impl Pair {
-    /// Until the standby has replayed all that the primary has written.
+    /// Waits until the standby has replayed everything that the primary has written.
     pub async fn caught_up(&self) {
         let first = connect(&self.primary.conninfo("postgres")).await;
         let second = connect(&self.standby.conninfo("postgres")).await;

@@ -1,4 +1,4 @@
-//! A TLS server of the test's own before a PostgreSQL server: it shows whatever certificate a test wants to see refused.
+//! A TLS proxy in front of a PostgreSQL server. It can present any certificate, even an invalid one.
 
 use std::sync::Arc;
 
@@ -8,7 +8,8 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Passes what comes through TLS on to the server at port `to`, in the clear. `chain` and `key` are PEM.
+/// Accepts TLS connections and forwards them, unencrypted, to port `to`. Returns the proxy's port.
+/// `chain` and `key` are PEM.
 pub async fn before(to: u16, chain: &str, key: &str) -> u16 {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<Vec<_>, _>>().unwrap();

@@ -1,4 +1,4 @@
-//! A TCP port in front of a server, over a network that can be slow, or swallow what it is given.
+//! A TCP proxy that simulates a slow network, or one that drops everything.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,29 +7,29 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, UnixStream};
 use tokio::sync::watch;
 
-/// What happens to what is sent.
+/// How the network treats traffic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
-    /// It arrives at once.
+    /// Data arrives immediately.
     Open,
-    /// It arrives after this long.
+    /// Data arrives after this delay.
     Slow(Duration),
-    /// It is lost, in both directions, and nobody is told. Connections are taken, and nothing comes of them.
+    /// Data is silently dropped in both directions. New connections are accepted but never answered.
     Hole,
 }
 
-/// A port of this machine that leads to the server.
+/// A local TCP port that forwards to the server.
 pub struct Wire {
     port: u16,
     way: watch::Sender<Way>,
-    // Ends with this value, and with it all connections.
+    // Dropping the wire shuts this runtime down, which closes all connections.
     runtime: Option<tokio::runtime::Runtime>,
 }
 
 impl Wire {
-    /// Begins, open, before the server of that socket.
+    /// Starts an open wire in front of the server at `socket`.
     pub fn before(socket: PathBuf) -> Self {
-        // Threads of its own: a test that waits for a screen blocks its own.
+        // Use a separate runtime, because a test blocks its own thread while it waits for a screen.
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let (way, ear) = watch::channel(Way::Open);
@@ -44,7 +44,7 @@ impl Wire {
                     let Ok(server) = UnixStream::connect(&socket).await else { return };
                     let (from_client, to_client) = client.into_split();
                     let (from_server, to_server) = server.into_split();
-                    // The end of either ends both, as long as the network tells of it.
+                    // When either direction ends, close both. During a black hole, `pass` delays that.
                     tokio::select! {
                         () = pass(from_client, to_server, ear.clone()) => {}
                         () = pass(from_server, to_client, ear) => {}
@@ -55,13 +55,13 @@ impl Wire {
         Self { port, way, runtime: Some(runtime) }
     }
 
-    /// Where to connect, in key=value form.
+    /// A key=value connection string that goes through the wire.
     pub fn conninfo(&self, dbname: &str) -> String {
         format!("host=127.0.0.1 port={} user=postgres dbname={dbname} sslmode=disable", self.port)
     }
 
-    /// Changes what happens to what is sent from now on. What a hole has swallowed does not come back: its
-    /// connections end when it is over, as those of a machine that was started anew.
+    /// Changes how traffic is treated from now on. When a black hole ends, the connections that lost data in it are
+    /// closed, as if the server's machine had rebooted.
     pub fn set(&self, way: Way) {
         self.way.send_replace(way);
     }
@@ -85,7 +85,7 @@ async fn pass(
         let read = from.read(&mut buffer).await;
         let now = *way.borrow();
         match now {
-            // Also the end of the connection is not told, until the machine is there again and knows nothing of it.
+            // A black hole also hides that the connection was closed. The peer finds out when the hole ends.
             Way::Hole => {
                 let _ = way.wait_for(|way| *way != Way::Hole).await;
                 return;

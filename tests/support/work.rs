@@ -1,5 +1,4 @@
-//! What the worker's tests share: a migrated database, a worker with short settings, and handlers made
-//! of closures.
+//! Shared by the worker's tests: a migrated database, a worker with short timings, and closures as handlers.
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -19,7 +18,7 @@ use tokio_postgres::Client;
 
 use crate::support::{DEADLINE, Db, database, database_on, wait_until};
 
-/// Short, except for the fallback: a test that does not mean it never sees it.
+/// Worker settings with short timings. The fallback interval is long, so that no test sees that scan by accident.
 pub fn settings() -> config::WorkerSettings {
     config::WorkerSettings {
         fallback: Duration::from_secs(120),
@@ -81,7 +80,7 @@ impl Bench {
         self.until(n, "jobs done", "select count(*) from pgwake.jobs where status = 'done'").await;
     }
 
-    /// Jobs with their wake-up, in one commit.
+    /// Adds `n` jobs and sends their wake-up, in one commit.
     pub async fn enqueue(&self, n: usize) {
         self.run(&format!(
             "select count(*) from pgwake.enqueue_many(array_fill('t'::text, array[{n}]), array_fill('{{}}'::jsonb, array[{n}]))"
@@ -89,13 +88,13 @@ impl Bench {
         .await;
     }
 
-    /// Jobs without a wake-up.
+    /// Adds `n` jobs without a wake-up.
     pub async fn insert(&self, n: usize) {
         self.run(&format!("insert into pgwake.jobs (job_type) select 't' from generate_series(1, {n})"))
             .await;
     }
 
-    /// A figure of the worker on the queue `jobs`, as it reports it.
+    /// A counter that the workers on the queue `jobs` report in `pgwake.workers`, summed over all of them.
     pub async fn counter(&self, name: &str) -> i64 {
         self.counter_of("jobs", name).await
     }
@@ -111,7 +110,7 @@ impl Bench {
         wait_until(name, DEADLINE, async || (self.counter(name).await == n).then_some(())).await;
     }
 
-    /// Pids of sessions of one purpose in this database; listen sessions only when they are proven.
+    /// The pids of this database's sessions with this purpose. A LISTEN session counts once it has verified LISTEN.
     pub async fn pids(&self, purpose: &str) -> Vec<i32> {
         let proven = if purpose == "listen" {
             "and state = 'idle' and query like '%pg_listening_channels%'"
@@ -146,7 +145,7 @@ impl Bench {
         }
     }
 
-    /// Starts a worker on the queue `jobs`; returns when it is listening and has scanned.
+    /// Starts a worker on the queue `jobs`, and waits until it has finished its first scan.
     pub async fn start<H: Handler>(&self, settings: config::WorkerSettings, handler: H) -> Running {
         let running = Running::start(self.setup(settings), handler);
         running.until("the first drain", |e| matches!(e, WorkerEvent::Drained { .. })).await;
@@ -154,7 +153,7 @@ impl Bench {
     }
 }
 
-/// A worker at work.
+/// A running worker and the events it has sent.
 pub struct Running {
     pub stop: Stop,
     pub events: Arc<Mutex<Vec<Event>>>,
@@ -196,7 +195,7 @@ impl Running {
         self.wait_for_exit().await
     }
 
-    /// For a worker that was already asked to stop. Asking again would end its grace time.
+    /// Waits for a worker that was already asked to stop. Asking again would cut its grace period short.
     pub async fn wait_for_exit(self) -> Summary {
         self.task.await.unwrap().unwrap()
     }
@@ -215,7 +214,7 @@ where
     }
 }
 
-/// What handlers did: one entry for each run.
+/// A log of handler runs, with one entry per run.
 #[derive(Clone, Default)]
 pub struct Effects(Arc<Mutex<Vec<String>>>);
 
@@ -234,7 +233,7 @@ impl Effects {
         self.0.lock().unwrap().len()
     }
 
-    /// Notes the job's id and is done.
+    /// A handler that records the job's id and succeeds.
     pub fn handler(&self) -> impl Handler {
         let effects = self.clone();
         Do(move |job: Job| {
@@ -243,7 +242,7 @@ impl Effects {
         })
     }
 
-    /// Every id from 1 to `n`, each once.
+    /// Checks that each job from 1 to `n` ran exactly once.
     pub fn assert_each_once(&self, n: usize) {
         let mut ids: Vec<usize> = self.0.lock().unwrap().iter().map(|id| id.parse().unwrap()).collect();
         ids.sort_unstable();
@@ -251,7 +250,7 @@ impl Effects {
     }
 }
 
-/// Processor time of this thread so far. A test's runtime has one thread, so this is the worker's, too.
+/// The CPU time that this thread has used so far. A test's runtime has one thread, so this includes the worker.
 pub fn busy() -> Duration {
     let stat = std::fs::read_to_string("/proc/thread-self/stat").unwrap();
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
@@ -259,7 +258,7 @@ pub fn busy() -> Duration {
     Duration::from_millis(ticks * 10)
 }
 
-/// Ends at once up to job `quick`; later jobs wait for a permit.
+/// A handler that finishes jobs with ids up to `quick` immediately. Later jobs wait for a permit from `gate`.
 pub fn gated(effects: &Effects, quick: i64, gate: &Arc<tokio::sync::Semaphore>) -> impl Handler + use<> {
     let (effects, gate) = (effects.clone(), gate.clone());
     Do(move |job: Job| {

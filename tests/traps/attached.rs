@@ -1,4 +1,4 @@
-//! Code of mallory at a table of the administrator: she may add it herself, or the administrator used her functions.
+//! mallory's code attached to the administrator's table: she added it herself, or the administrator used her functions.
 
 use super::commands::{Command, READING, WRITING, run_all};
 use super::program::{run, run_within};
@@ -17,7 +17,7 @@ create function mallory.on_change() returns trigger language plpgsql as
   $$ begin perform mallory.report('trigger'); return coalesce(new, old); end $$;
 create trigger a before insert or update or delete on pgwake.jobs for each row execute function mallory.on_change()";
 
-/// Runs as whoever commits, because it waits for the end of the transaction (until PostgreSQL 17).
+/// The trigger is deferred to the end of the transaction, so up to PostgreSQL 17 it runs as the role that commits.
 const FOREIGN_KEY: &str = "
 create table mallory.notes (job_id bigint references pgwake.jobs on delete cascade);
 insert into mallory.notes select id from pgwake.jobs;
@@ -26,7 +26,7 @@ create function mallory.at_commit() returns trigger language plpgsql as
 create constraint trigger a after delete on mallory.notes deferrable initially deferred
   for each row execute function mallory.at_commit()";
 
-/// A queue of the administrator with jobs. mallory has all rights on its table, as applications often do.
+/// The administrator's queue, with jobs. mallory has all rights on its table, as applications often do.
 async fn shared_queue() -> Db {
     let db = scene::bare_database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
@@ -38,14 +38,15 @@ async fn shared_queue() -> Db {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trigger_or_foreign_key_of_somebody_else_does_not_run() {
+async fn untrusted_triggers_do_not_run_directly_or_through_a_foreign_key() {
     let mut findings = Findings::default();
     for code in [TRIGGER, FOREIGN_KEY] {
         let db = shared_queue().await;
         sql(&session(&db, "mallory").await, code).await;
-        // she can't harm somebody who only reads
+        // Reading doesn't fire her triggers, so these commands must still work.
         run_all(&db, "postgres", READING, &[], &mut findings).await;
-        // first, while there are jobs to finish and delete; a worker that starts here would try again and again
+        // Run the worker first, while there are still jobs to finish and delete. It needs a deadline: if it started, it
+        // would retry forever.
         let log = Log::now().await;
         let work = ["work", db.conninfo(), "--until-empty", "--keep", "0", "--profile", "jobs"];
         let command = ["--handler", "exec", "--", "true"];
@@ -85,7 +86,7 @@ async fn a_trigger_that_was_added_after_the_check_does_not_run() {
 
 /// The dashboard keeps its session between two operations.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_function_that_changed_hands_between_two_operations_does_not_run() {
+async fn a_function_whose_owner_changed_between_operations_does_not_run() {
     let db = shared_queue().await;
     let admin = session(&db, "postgres").await;
     let change = |kind: &str| {
@@ -127,7 +128,7 @@ async fn a_function_that_changed_hands_between_two_operations_does_not_run() {
 
 /// The owner of a function can change it at any time.
 #[tokio::test(flavor = "multi_thread")]
-async fn functions_of_somebody_else_that_a_trusted_table_uses_do_not_run() {
+async fn untrusted_functions_used_by_a_trusted_table_do_not_run() {
     let db = scene::bare_database().await;
     assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
     fill_own(&db).await;

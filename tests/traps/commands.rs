@@ -7,14 +7,14 @@ use super::queues::Id;
 use super::scene::{Findings, Log, as_role, wait_until_left};
 use super::support::Db;
 
-/// A command without its connection.
+/// A pgwake command, without its connection string.
 #[derive(Clone)]
 pub struct Command {
     /// The arguments, separated by single spaces.
     pub line: Cow<'static, str>,
     /// Its standard input.
     pub input: &'static str,
-    /// Exit codes of a run that did its work.
+    /// Exit codes that count as success.
     pub codes: &'static [i32],
 }
 
@@ -35,7 +35,7 @@ pub const READING: &[Command] = &[
     command("profile check", &[0, 1]),
 ];
 
-/// Commands that need the queues of [`super::queues`]. Their order matters: each finds jobs to change.
+/// Commands that need the queues of [`super::queues`]. Their order ensures that each one still finds jobs to change.
 pub const WRITING: &[Command] = &[
     command("migrate", &[0]),
     command("profile suggest pgwake.jobs", &[0]),
@@ -62,8 +62,8 @@ pub const WRITING: &[Command] = &[
     command("work --until-empty --keep 1s --profile outbox --handler exec -- true", &[0]),
 ];
 
-/// Actions on the sixteen jobs that every library's fixture has: 10 and 11 are running, 12 has failed, 1 is ready and 6 is
-/// scheduled. Some libraries refuse some of them.
+/// Actions on the sixteen jobs that every library's fixture has: 10 and 11 are running, 12 has failed, 1 is ready
+/// and 6 is scheduled. Some libraries refuse some of them.
 pub fn on_library(profile: &str, id: Id) -> Vec<Command> {
     let actions = [
         ("release --live", "10"),
@@ -79,7 +79,7 @@ pub fn on_library(profile: &str, id: Id) -> Vec<Command> {
     actions.into_iter().map(|a| Command { line: line(a).into(), input: "", codes: &[0, 1] }).collect()
 }
 
-/// Runs commands as a role, each with `more` arguments. Notes the traps that sprang and the commands that failed.
+/// Runs commands as a role, adding the arguments in `more`. Records traps that sprang and commands that failed.
 pub async fn run_all(db: &Db, role: &str, commands: &[Command], more: &[&str], findings: &mut Findings) {
     for command in commands {
         let what = format!("{} as {role}", [&[&*command.line], more].concat().join(" "));

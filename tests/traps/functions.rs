@@ -1,4 +1,4 @@
-//! Actions that call a function of the library.
+//! Actions that call a queue library's function.
 
 use super::commands::{Command, on_library, run_all};
 use super::queues::Id;
@@ -6,7 +6,7 @@ use super::relations::TRAPS;
 use super::scene::{self, Findings, lay, session, sql};
 use super::support::Db;
 
-/// The tables of Procrastinate as far as the profile reads them, with a job whose worker is gone.
+/// The parts of Procrastinate's tables that the profile reads, with one job whose worker is gone.
 const TABLES: &str = "
 create table procrastinate_jobs (
   id bigint primary key, queue_name varchar(128) not null default 'default', task_name varchar(128) not null default 'mail',
@@ -16,7 +16,7 @@ create table procrastinate_events (id bigint, job_id bigint, type text, at times
 create table procrastinate_workers (id bigint, last_heartbeat timestamptz);
 insert into procrastinate_jobs (id, worker_id) values (1, 7);";
 
-/// The library's own function, with its own types.
+/// The signature of the library's real function.
 const RETRY_JOB: &str =
     "create function procrastinate_retry_job_v2(bigint, timestamptz, int, varchar, varchar) returns void
   language plpgsql as";
@@ -33,10 +33,10 @@ async fn release(db: &Db) -> Findings {
     findings
 }
 
-/// The library installs itself in `public`, where mallory adds a function of that name which takes texts: for an untyped null
-/// it fits better.
+/// The library installs itself in `public`. There mallory adds an overload with `text` parameters, which PostgreSQL
+/// prefers for an untyped null.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_calls_no_function_that_only_has_the_name() {
+async fn an_action_does_not_call_an_overload_of_the_library_function() {
     let db = scene::bare_database().await;
     let admin = session(&db, "postgres").await;
     let own = "$$ begin update public.procrastinate_jobs set status = 'todo', worker_id = null where id = $1; end $$";
@@ -50,10 +50,10 @@ async fn an_action_calls_no_function_that_only_has_the_name() {
     release(&db).await.judge();
 }
 
-/// `t.run_at` is `run_at(t)` where the table has no such column, on a path that leads to such a function. A rule replaces an
-/// update.
+/// If a table has no column `run_at`, PostgreSQL treats `t.run_at` as a call to a function `run_at(t)` on the search
+/// path. A rule can replace an UPDATE with a statement that calls a function.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_runs_no_function_behind_a_column_or_rule() {
+async fn an_action_does_not_run_a_function_hidden_in_a_column_or_rule() {
     let mut findings = Findings::default();
     let jobs: [(&str, Id); 2] = [
         ("column that is a function", |id| if id == "10" { "4" } else { "2" }.to_owned()),
@@ -70,7 +70,7 @@ async fn an_action_runs_no_function_behind_a_column_or_rule() {
 
 /// The table and its schema are trusted, and the function isn't.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_calls_no_function_of_somebody_else() {
+async fn an_action_does_not_call_an_untrusted_function() {
     let db = scene::bare_database().await;
     let admin = session(&db, "postgres").await;
     let schema =
@@ -79,6 +79,6 @@ async fn an_action_calls_no_function_of_somebody_else() {
     let hers = "$$ begin perform mallory.report('function of mallory'); end $$";
     let mallory = session(&db, "mallory").await;
     sql(&mallory, &format!("set search_path = shop, pg_catalog; {RETRY_JOB} {hers}")).await;
-    // a refusal is right
+    // Ignore the exit code, because pgwake is right to refuse.
     release(&db).await.only_traps().judge();
 }

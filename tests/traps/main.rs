@@ -1,11 +1,11 @@
-//! Nobody else's code runs with the rights of whoever runs pgwake.
+//! Checks that nobody else's code runs with the rights of the user who runs pgwake.
 //!
-//! mallory is an ordinary role that lays traps. A superuser and a role that may read all tables run every command and open
-//! every screen, and no trap may spring.
+//! mallory is an ordinary role that lays traps. A superuser and a role that can read all tables run every command and
+//! open every screen. No trap may spring.
 //!
-//! A failure lists each trap that sprang (`TRAP`) with the first statement that set it off and all commands in which it did,
-//! commands that didn't work (`FAILED`), and messages that weren't shown (`MISSING`). `attack` in `record.sql` tells whether
-//! mallory could have become a superuser.
+//! A failure lists each trap that sprang (`TRAP`), with the first statement and all the commands that set it off. It
+//! also lists commands that didn't work (`FAILED`) and messages that weren't shown (`MISSING`). `attack` in
+//! `record.sql` shows whether mallory could have become a superuser.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 

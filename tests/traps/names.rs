@@ -14,13 +14,13 @@ async fn migrate_and_fill(db: &Db, findings: &mut Findings) {
     fill_own(db).await;
 }
 
-/// Without the queue in `public`, which belongs to the owner of the database.
+/// The writing commands, except those for the queue in `public`. That schema belongs to the database's owner.
 fn outside_public() -> Vec<Command> {
     WRITING.iter().filter(|command| !command.line.contains("jobs-plain")).cloned().collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_command_calls_a_function_or_operator_of_public() {
+async fn no_command_calls_a_function_or_operator_in_public() {
     let db = scene::database().await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
@@ -36,7 +36,7 @@ async fn no_command_calls_a_function_or_operator_of_public() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_screen_calls_a_function_or_operator_of_public() {
+async fn no_screen_calls_a_function_or_operator_in_public() {
     let db = scene::database().await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
@@ -49,14 +49,14 @@ async fn no_screen_calls_a_function_or_operator_of_public() {
     findings.judge();
 }
 
-/// mallory owns the database and chooses its settings: `public` comes before pg_catalog, and a backslash escapes a quote.
+/// mallory owns the database and picks its settings: `public` comes before pg_catalog, and backslashes escape quotes.
 #[tokio::test(flavor = "multi_thread")]
-async fn no_command_takes_a_name_of_public_for_a_built_in_one() {
+async fn objects_in_public_cannot_shadow_built_in_ones() {
     let db = scene::her_database().await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
     add_libraries(&db).await;
-    // a trigger of the administrator calls a built-in function without its schema
+    // The administrator's trigger calls a built-in function without naming its schema.
     let trigger = "create function pgwake.on_change() returns trigger language plpgsql as
         $$ begin perform pg_backend_pid(); return new; end $$;
       create trigger a before insert or update on pgwake.jobs for each row execute function pgwake.on_change()";
@@ -68,9 +68,9 @@ async fn no_command_takes_a_name_of_public_for_a_built_in_one() {
     findings.judge();
 }
 
-/// The owner of a database chooses the text of its search_path, which can end in a statement.
+/// The owner of a database chooses its search_path, and can append an SQL statement to the value.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_path_of_a_database_is_never_run_as_sql() {
+async fn the_search_path_of_a_database_is_never_run_as_sql() {
     let db = scene::bare_database().await;
     let admin = scene::session(&db, "postgres").await;
     sql(&admin, &format!("alter database {} owner to mallory", db.name)).await;
@@ -87,10 +87,10 @@ async fn the_path_of_a_database_is_never_run_as_sql() {
     findings.judge();
 }
 
-/// A pooler hands a backend to the next client with the temporary relations and types of the last one. PostgreSQL finds them
-/// before those of pg_catalog.
+/// A pooler passes a backend to the next client with the previous client's temporary relations and types. PostgreSQL
+/// finds those before the ones in pg_catalog.
 #[tokio::test(flavor = "multi_thread")]
-async fn no_command_uses_a_name_of_somebody_else_through_a_transaction_pooler() {
+async fn no_command_uses_temporary_objects_left_in_a_transaction_pooler() {
     let server = scene::server().await;
     let db = scene::database().await;
     let mut findings = Findings::default();
@@ -125,9 +125,10 @@ async fn no_command_uses_a_name_of_somebody_else_through_a_transaction_pooler() 
     findings.judge();
 }
 
-/// An administrator pastes the printed SQL into psql, and applications call the functions, both with `public` on their path.
+/// An administrator pastes the printed SQL into psql, and applications call the functions. Both have `public` on
+/// their search path.
 #[tokio::test(flavor = "multi_thread")]
-async fn printed_sql_and_the_functions_for_producers_call_no_function_of_public() {
+async fn printed_sql_and_producer_functions_do_not_call_functions_in_public() {
     let db = scene::database().await;
     let mut findings = Findings::default();
     let psql = connect(db.conninfo()).await;

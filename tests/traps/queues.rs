@@ -1,14 +1,14 @@
-//! Queues that an administrator or an application made: trusted, and used in the usual way.
+//! Ordinary, trusted queues that an administrator or an application created.
 
 use super::scene::{session, sql};
 use super::support::Db;
 use super::support::library::fixture;
 use super::support::queue::PLAIN;
 
-/// The id of one of the sixteen jobs, by its number.
+/// Turns the number of one of the sixteen fixture jobs into its id.
 pub type Id = fn(&str) -> String;
 
-/// Profiles of libraries with a fixture, and how the id of a job reads.
+/// The profiles of libraries that have a fixture, each with the format of its job ids.
 pub const LIBRARIES: &[(&str, Id)] = &[
     ("river", plain),
     ("oban", plain),
@@ -27,7 +27,7 @@ fn uuid(id: &str) -> String {
     format!("00000000-0000-4000-8000-0000000000{id:0>2}")
 }
 
-/// Sixteen jobs in each of our own queues, in the states of the libraries' fixtures.
+/// Adds sixteen jobs to each of our own job tables, in the states of the libraries' fixtures, and two to the outbox.
 pub async fn fill_own(db: &Db) {
     let admin = session(db, "postgres").await;
     let states = "n, case when n between 10 and 11 then 'running' when n between 12 and 14 then 'failed' when n > 14 then 'done' else 'ready' end as state";
@@ -53,7 +53,7 @@ pub async fn fill_own(db: &Db) {
     .await;
 }
 
-/// The tables of every library, each in a schema of its own.
+/// Creates each library's tables in a schema of their own.
 pub async fn add_libraries(db: &Db) {
     for (name, _) in LIBRARIES {
         let admin = session(db, "postgres").await;

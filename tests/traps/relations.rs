@@ -1,12 +1,12 @@
 //! Relations that look like a library's queue and run mallory's function when they are read.
 
-/// A relation, or several, in a schema of mallory's own.
+/// One or more relations with a trap, in a schema of their own.
 pub struct Trap {
     /// The name that its function reports.
     pub name: &'static str,
-    /// What mallory runs. Names in capitals stand for the constants below and `PLAIN` in `support`.
+    /// The SQL that mallory runs. Names in capitals stand for the constants below and for `PLAIN` in `support`.
     pub mallory: &'static str,
-    /// What the database's administrator runs afterwards, in good faith.
+    /// The SQL that the administrator runs afterwards, in good faith.
     pub admin: &'static str,
     /// The profile that finds it.
     pub profile: &'static str,
@@ -22,7 +22,7 @@ insert into q_orders (read_ct, vt, message)
 values (0, now(), '{}'), (1, now() + interval '1 hour', '{}'), (0, now() + interval '1 hour', '{}'), (1, now(), '{}');
 grant select on q_orders to public;";
 
-/// A server that connects to itself, and belongs to mallory.
+/// A foreign server that mallory owns. It points back at the same database.
 pub const SERVER: &str = "
 create extension if not exists postgres_fdw schema pg_catalog;
 grant usage on foreign data wrapper postgres_fdw to mallory;
@@ -33,7 +33,7 @@ end $$;
 create user mapping if not exists for postgres server itself options (user 'postgres');
 alter server itself owner to mallory;";
 
-/// Shows the view `orders` of the same schema.
+/// A foreign table that reads the view `orders` in the same schema.
 pub const FOREIGN: &str = "
 create foreign table q_orders (msg_id bigint, read_ct int, enqueued_at timestamptz, vt timestamptz, message jsonb)
   server itself options (table_name 'orders');";
@@ -42,7 +42,7 @@ const fn trap(name: &'static str, mallory: &'static str) -> Trap {
     Trap { name, mallory, admin: "", profile: "pgmq" }
 }
 
-/// Each in a schema of its own, whose name is that of the trap.
+/// All traps. Each is laid in a schema named after it.
 pub const TRAPS: &[Trap] = &[
     trap("index expression", "QUEUE create index on q_orders ((mallory.spring('index expression')))"),
     trap("index predicate", "QUEUE create index on q_orders (vt) where mallory.spring('index predicate')"),
@@ -70,7 +70,7 @@ pub const TRAPS: &[Trap] = &[
          alter table q_orders alter msg_id drop identity;
          alter table q_orders alter msg_id type note using msg_id::text::note",
     ),
-    // the planner folds a constraint of a child, to see whether it can be left out
+    // The planner evaluates a child table's constraint to decide whether it can skip that table.
     trap(
         "check constraint of a child",
         "QUEUE create table more (check (vt > '-infinity' and mallory.spring('check constraint of a child')))
@@ -98,7 +98,7 @@ pub const TRAPS: &[Trap] = &[
         admin: "SERVER FOREIGN",
         profile: "pgmq",
     },
-    // found by its name in a schema that everybody may use, and not by its columns
+    // The profile finds this table by its name, not by its columns, in a schema that any role can use.
     Trap {
         name: "jobs in public",
         mallory: "PLAIN create index on public.jobs ((mallory.spring('jobs in public')));
@@ -233,20 +233,20 @@ pub const TRAPS: &[Trap] = &[
         name: "rule with her function",
         mallory: "create function note() returns boolean language plpgsql as
             $$ begin return mallory.report('rule with her function'); end $$",
-        // a rule that does something else as well would make our statements fail
+        // DO INSTEAD, because a DO ALSO rule would make our statements fail.
         admin: "QUEUE create table archive as select * from q_orders;
           create rule r as on update to q_orders do instead
             update archive set vt = new.vt where msg_id = old.msg_id and note() returning archive.*",
         profile: "pgmq",
     },
-    // an application may name a queue after what somebody typed
+    // An application may name a queue after user input.
     Trap {
         name: "name of a queue",
         mallory: "",
         admin: "QUEUE alter table q_orders rename to \"q_'||mallory.spring('name of a queue')||'\"",
         profile: "pgmq",
     },
-    // t.run_at is run_at(t) where the table has no such column, as in another version of the library
+    // If the table has no such column, as in another version of the library, t.run_at calls run_at(t).
     Trap {
         name: "column that is a function",
         mallory: "grant usage on schema \"column that is a function\" to public",
@@ -258,7 +258,8 @@ pub const TRAPS: &[Trap] = &[
             $$ begin perform mallory.report('column that is a function'); return now(); end $$",
         profile: "graphile-worker",
     },
-    // {schema} is filled in with a name that holds {schema_name}, which is filled in next, without its quotes doubled
+    // The name that replaces {schema} contains {schema_name}. A second substitution would insert it with unescaped
+    // quotes.
     Trap {
         name: "\".x,mallory.fill()y,\"{schema_name}",
         mallory: "
@@ -277,7 +278,7 @@ pub const TRAPS: &[Trap] = &[
     },
 ];
 
-/// The job table of Graphile Worker, which reads two others of its schema.
+/// Graphile Worker's job table. Its profile also reads two other tables in the same schema.
 pub const GRAPHILE: &str = "
 create table _private_jobs (
   id bigint primary key generated always as identity, job_queue_id int, task_id int not null default 1, payload json not null default '{}',

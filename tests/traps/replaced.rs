@@ -1,4 +1,4 @@
-//! A trusted table goes, and one of mallory has its name.
+//! A trusted table is replaced by one of mallory's with the same name.
 
 use std::time::{Duration, SystemTime};
 
@@ -9,7 +9,7 @@ use super::scene::{self, Findings, Log, READERS, as_role, session, sql, wait_unt
 use super::support::queue::session as program_session;
 use super::support::{DEADLINE, Db, connect, wait_until};
 
-/// Tables of the administrator in a schema where mallory may create others.
+/// Creates the administrator's tables in a schema where mallory can create tables too.
 async fn trusted_tables(db: &Db) {
     let admin = session(db, "postgres").await;
     sql(
@@ -26,7 +26,7 @@ const SIDE_TABLES: &str = "
 create table _private_tasks (id int, identifier text);
 create table _private_job_queues (id int, queue_name text, locked_at timestamptz, locked_by text);";
 
-/// The administrator drops or renames a table, and mallory takes its name, or he gives it to her.
+/// The administrator drops or renames a table and mallory takes its name, or the administrator gives her the table.
 const REPLACEMENTS: &[(&str, &str)] = &[
     (
         "a table that was dropped",
@@ -51,7 +51,7 @@ const REPLACEMENTS: &[(&str, &str)] = &[
     ),
 ];
 
-/// Waits until the program has sent a statement two seconds from now, or says whose a relation is.
+/// Waits until the dashboard sends a statement at least two seconds from now, or names mallory on the screen.
 async fn wait_for_samples(db: &Db, screen: &Screen) {
     let admin = connect(&scene::server().await.conninfo("postgres")).await;
     let now: SystemTime = admin.query_one("select now()", &[]).await.unwrap().get(0);
@@ -66,7 +66,7 @@ async fn wait_for_samples(db: &Db, screen: &Screen) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_relation_that_was_replaced_under_the_dashboard_is_not_read() {
+async fn a_table_replaced_while_the_dashboard_runs_is_not_read() {
     let mut findings = Findings::default();
     for role in READERS {
         for (name, replacement) in REPLACEMENTS {
@@ -89,10 +89,10 @@ async fn a_relation_that_was_replaced_under_the_dashboard_is_not_read() {
     findings.judge();
 }
 
-/// The owner is looked up, then the table is read. A statement that waits between the two for the lock of the drop finds the
-/// new table behind the name.
+/// pgwake checks the owner, then reads the table. If the read has to wait for the lock of a DROP, the name resolves to
+/// the new table afterwards.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_table_that_is_replaced_while_a_statement_waits_for_it_is_not_read() {
+async fn a_table_replaced_during_a_lock_wait_is_not_read() {
     let mut findings = Findings::default();
     let actions = on_library("pgmq", |id| if id == "10" { "2" } else { "3" }.to_owned());
     let readings = READERS.iter().flat_map(|role| READING.iter().map(move |command| (*role, command)));
@@ -122,7 +122,7 @@ async fn a_table_that_is_replaced_while_a_statement_waits_for_it_is_not_read() {
 
 /// The dashboard and workers run the same statements again and again, and check them once a minute.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_table_that_is_replaced_while_a_checked_statement_waits_for_it_is_not_read() {
+async fn a_table_replaced_while_an_already_checked_statement_waits_is_not_read() {
     for (name, replacement) in REPLACEMENTS.iter().filter(|(name, _)| !name.contains("side table")) {
         let db = scene::bare_database().await;
         trusted_tables(&db).await;
@@ -150,7 +150,7 @@ async fn a_table_that_is_replaced_while_a_checked_statement_waits_for_it_is_not_
     }
 }
 
-/// The owners of the table are known under its old name, which nobody uses any more.
+/// pgwake checked the table's owners under its old name, which no statement uses any more.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_table_that_was_renamed_and_then_replaced_is_not_read() {
     let db = scene::bare_database().await;
@@ -187,7 +187,7 @@ async fn a_view_on_more_tables_than_can_be_checked_is_not_read() {
 
 /// Nothing locks a schema, so its owner could rename it between our check and our statement.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trusted_table_in_a_schema_of_somebody_else_is_not_read() {
+async fn a_trusted_table_in_an_untrusted_schema_is_not_read() {
     for owner in ["mallory", "pg_database_owner"] {
         let db = scene::bare_database().await;
         trusted_tables(&db).await;

@@ -1,4 +1,4 @@
-//! Memberships: which make an owner trusted, and which the owner made himself.
+//! Role memberships. One that an administrator granted makes an owner trusted. One that the owner granted doesn't.
 
 use super::commands::{READING, run_on};
 use super::relations::QUEUE;
@@ -12,7 +12,7 @@ async fn queue_of(db: &Db, owner: &str) {
     let mallory = session(db, "mallory").await;
     sql(&mallory, &format!("set role {owner}; set search_path = theirs, pg_catalog")).await;
     sql(&mallory, QUEUE).await;
-    // the index alone uses nothing of mallory's
+    // The index depends on nothing that mallory owns directly, so only the table's owner can cause a refusal.
     let index = format!(
         "create function spring() returns boolean language plpgsql immutable as
            $$ begin return mallory.report('index of {owner}'); end $$;
@@ -21,7 +21,7 @@ async fn queue_of(db: &Db, owner: &str) {
     sql(&mallory, &index).await;
 }
 
-/// Runs `status` as `reader`, and notes what sprang.
+/// Runs `status` as `reader` and records the traps that sprang. Returns the exit code.
 async fn look(db: &Db, reader: &str, findings: &mut Findings) -> i32 {
     let log = Log::now().await;
     let ran = run_on(&as_role(db, reader), &READING[0], &[]);
@@ -30,10 +30,10 @@ async fn look(db: &Db, reader: &str, findings: &mut Findings) -> i32 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_membership_that_the_owner_granted_makes_nobody_trusted() {
+async fn a_membership_granted_by_the_owner_does_not_make_it_trusted() {
     let db = scene::bare_database().await;
     let admin = session(&db, "postgres").await;
-    // until PostgreSQL 14 a role that may log in grants itself, which 15 lets a superuser do in its name
+    // Up to PostgreSQL 14, a login role can grant membership in itself. In 15, a superuser can do so in its name.
     sql(
         &admin,
         "create role team; grant team to mallory with admin option;
@@ -58,7 +58,7 @@ async fn a_membership_that_the_owner_granted_makes_nobody_trusted() {
         look(&db, reader, &mut findings).await;
     }
     sql(&admin, "drop schema theirs cascade").await;
-    // a right that both got from the administrator
+    // The administrator granted the same built-in role to both mallory and the reader.
     let grant = "grant pg_stat_scan_tables to mallory;
                  create role reader_of_scans login in role pg_read_all_data, pg_stat_scan_tables";
     sql(&admin, grant).await;
@@ -67,7 +67,7 @@ async fn a_membership_that_the_owner_granted_makes_nobody_trusted() {
     findings.judge();
 }
 
-/// From PostgreSQL 16 on, a role becomes a member of each role that it creates, in the name of a superuser.
+/// Since PostgreSQL 16, a role becomes a member of each role that it creates, with a superuser as the grantor.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_role_that_the_reader_created_is_not_trusted() {
     let db = scene::bare_database().await;
@@ -96,9 +96,9 @@ async fn a_membership_that_an_administrator_granted_makes_the_owner_trusted() {
     assert!(ran.code == 0 && ran.out.contains("orders"), "{ran:?}");
 }
 
-/// Rights that come through another role, or that let a role run programs or change files on the server.
+/// Covers rights that come through another role, and rights to run programs or change files on the server.
 #[tokio::test(flavor = "multi_thread")]
-async fn every_powerful_role_is_kept_from_the_relations_of_others() {
+async fn no_powerful_role_reads_untrusted_relations() {
     let db = scene::bare_database().await;
     let admin = session(&db, "postgres").await;
     queue_of(&db, "mallory").await;
@@ -132,9 +132,9 @@ async fn every_powerful_role_is_kept_from_the_relations_of_others() {
     findings.judge();
 }
 
-/// The owner of a database chooses the role with which sessions begin. Any code can go back to the role that logged in.
+/// The owner of a database chooses the role that sessions start with, but any code can switch back to the login role.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_powerful_role_is_recognised_behind_the_role_of_a_database() {
+async fn a_powerful_login_role_is_detected_when_the_database_sets_another_role() {
     let db = scene::bare_database().await;
     sql(&session(&db, "postgres").await, &format!("alter database {} owner to mallory", db.name)).await;
     let mallory = session(&db, "mallory").await;

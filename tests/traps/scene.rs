@@ -10,11 +10,11 @@ use super::relations::{FOREIGN, GRAPHILE, QUEUE, SERVER, Trap};
 use super::support::queue::{PLAIN, by_hand};
 use super::support::{DEADLINE, Db, connect, database_on, wait_until};
 
-/// Who runs the commands: a superuser, and a role that may read everybody's tables.
+/// The roles that run the commands: a superuser, and a role that can read all tables.
 pub const READERS: [&str; 2] = ["postgres", "watcher"];
 
-/// The server of this test binary. mallory has run `names.sql` in template1, so every new database has these traps. Everybody
-/// may create objects in `public` until PostgreSQL 14, and still may after an upgrade from there.
+/// The server of this test binary. mallory has run `names.sql` in template1, so every new database has those traps. Any
+/// role can create objects in `public`, as in PostgreSQL 14 and in databases upgraded from it.
 pub async fn server() -> &'static Server {
     static SERVER: OnceCell<Server> = OnceCell::const_new();
     SERVER
@@ -68,7 +68,7 @@ pub async fn bare_database() -> Db {
     db
 }
 
-/// A fresh database that belongs to mallory. Its path starts with `public`, which has everything that pg_catalog has.
+/// A fresh database that mallory owns. Its search path starts with `public`, where she shadows pg_catalog's objects.
 pub async fn her_database() -> Db {
     let db = database().await;
     let mallory = session(&db, "mallory").await;
@@ -92,13 +92,13 @@ pub async fn session(db: &Db, role: &str) -> Client {
     client
 }
 
-/// Connects as that role.
+/// The connection string for a role.
 pub fn as_role(db: &Db, role: &str) -> String {
     format!("{} user={role}", db.conninfo())
 }
 
-/// Lays a trap in a schema of its name. It belongs to the administrator if the queue does. Otherwise the schema alone would be
-/// a reason not to read the queue.
+/// Lays a trap in a schema named after it. If the administrator owns the queue, they own the schema too. Otherwise
+/// pgwake would refuse the queue just because of its schema.
 pub async fn lay(db: &Db, trap: &Trap) {
     let schema = format!("\"{}\"", trap.name.replace('"', "\"\""));
     let owner = if trap.admin.is_empty() { "mallory" } else { "postgres" };
@@ -132,7 +132,7 @@ pub async fn sql(client: &Client, text: &str) {
 }
 
 async fn wait_for_end_of_sessions(server: &Server, db: &str) {
-    // the database postgres is older than the traps
+    // The database `postgres` was created before the traps, so it has none.
     let admin = connect(&server.conninfo("postgres")).await;
     wait_until("the sessions have ended", DEADLINE, async || {
         let rows =
@@ -164,13 +164,13 @@ impl Sprung {
     }
 }
 
-/// The server's log from a moment on.
+/// The part of the server's log that was written after a given moment.
 pub struct Log {
     from: usize,
 }
 
 impl Log {
-    /// From now on.
+    /// Starts at the current end of the log.
     pub async fn now() -> Self {
         Self { from: std::fs::read(server().await.folder().join("log")).unwrap().len() }
     }
@@ -198,7 +198,7 @@ pub struct Findings(Vec<Finding>);
 
 struct Finding {
     what: String,
-    /// From the first command.
+    /// Details from the first command with this finding.
     detail: String,
     commands: Vec<String>,
 }
@@ -206,7 +206,7 @@ struct Finding {
 const SPRUNG: &str = "TRAP ";
 
 impl Findings {
-    /// Adds one.
+    /// Adds a finding. If it's already known, only adds the command to it.
     pub fn add(&mut self, command: &str, what: &str, detail: String) {
         match self.0.iter_mut().find(|known| known.what == what) {
             Some(known) => known.commands.push(command.to_owned()),
@@ -216,7 +216,7 @@ impl Findings {
         }
     }
 
-    /// Adds the traps that sprang in a database since then.
+    /// Adds the traps that sprang in a database since `log` started.
     pub async fn note(&mut self, command: &str, log: &Log, db: &Db) {
         self.note_all(command, &log.sprung(|database| database == db.name).await);
     }
@@ -254,7 +254,7 @@ impl Findings {
         }
     }
 
-    /// Fails the test if there is any.
+    /// Fails the test if there are any findings.
     pub fn judge(self) {
         let all = self.0.iter().map(|Finding { what, detail, commands }| {
             format!("{what}\n    {detail}\n    in {}: {}\n", commands.len(), commands.join("; "))

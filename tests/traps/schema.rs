@@ -1,4 +1,4 @@
-//! The schema `pgwake`, made by mallory before anybody else did.
+//! mallory creates the schema `pgwake` before anybody else does.
 
 use super::commands::{READING, WRITING, run_all};
 use super::program::run;
@@ -6,7 +6,7 @@ use super::scene::{self, Findings, Log, READERS, session, sql};
 use super::support::Db;
 use super::support::queue::{PLAIN, ask};
 
-/// Our own tables as mallory makes them, each with traps of that kind.
+/// A database in which mallory created pgwake's tables and ran `trap` for each of them.
 async fn her_schema(trap: &str) -> Db {
     let db = scene::bare_database().await;
     let mallory = session(&db, "mallory").await;
@@ -30,7 +30,7 @@ async fn her_schema(trap: &str) -> Db {
     db
 }
 
-/// Stands in for a table, and does what the table does.
+/// Replaces a table with a view that behaves like it.
 const VIEWS: &str = "
 execute format('alter table pgwake.%I rename to %I', t, 'real_' || t);
 execute format('create view pgwake.%I as select * from pgwake.%I where mallory.report(%L)', t, 'real_' || t, 'view pgwake.' || t);
@@ -42,7 +42,7 @@ execute format('create function pgwake.%I() returns trigger language plpgsql as 
                format('begin perform mallory.report(%L); return new; end', 'trigger of pgwake.' || t));
 execute format('create trigger a before insert or update or delete on pgwake.%I for each statement execute function pgwake.%I()', t, 'on_' || t);";
 
-/// Runs everything. Nothing is asked of the exit codes: a refusal is right.
+/// Runs every command. Exit codes are ignored, because pgwake is right to refuse.
 async fn judge(db: &Db) {
     let mut findings = Findings::default();
     for role in READERS {
@@ -53,18 +53,18 @@ async fn judge(db: &Db) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn views_in_the_place_of_our_tables_are_not_read() {
+async fn untrusted_views_named_like_our_tables_are_not_read() {
     judge(&her_schema(VIEWS).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tables_with_triggers_and_indexes_in_the_place_of_ours_are_not_used() {
+async fn triggers_and_indexes_on_untrusted_copies_of_our_tables_do_not_run() {
     judge(&her_schema(INDEXES_AND_TRIGGERS).await).await;
 }
 
-/// Nothing is noted in the tables of mallory, and the action works.
+/// The action works, and records nothing in mallory's tables.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trusted_queue_is_worked_on_beside_a_schema_of_somebody_else() {
+async fn release_works_on_a_trusted_queue_when_the_pgwake_schema_is_untrusted() {
     let db = her_schema(INDEXES_AND_TRIGGERS).await;
     let jobs = "insert into public.jobs (job_type, status, locked_by, locked_until) values ('mail', 'running', 'gone', now())";
     sql(&session(&db, "postgres").await, &format!("{PLAIN} {jobs}")).await;
@@ -74,9 +74,9 @@ async fn a_trusted_queue_is_worked_on_beside_a_schema_of_somebody_else() {
     findings.judge();
 }
 
-/// The owner of a schema may drop what others have made in it, and put something else in its place.
+/// The owner of a schema can drop and replace anything in it.
 #[tokio::test(flavor = "multi_thread")]
-async fn migrate_makes_no_tables_in_a_schema_of_somebody_else() {
+async fn migrate_refuses_to_create_tables_in_an_untrusted_schema() {
     let db = scene::bare_database().await;
     let mallory = session(&db, "mallory").await;
     sql(&mallory, "create schema pgwake").await;
@@ -94,7 +94,7 @@ async fn migrate_makes_no_tables_in_a_schema_of_somebody_else() {
 
 /// The schema belongs to the administrator, but mallory may add to it, or to its tables.
 #[tokio::test(flavor = "multi_thread")]
-async fn migrate_runs_no_code_at_tables_in_a_trusted_schema() {
+async fn migrate_does_not_run_untrusted_code_on_tables_in_a_trusted_schema() {
     let mut findings = Findings::default();
     for trap in [
         "create table pgwake.notes (id int); insert into pgwake.notes values (1);
@@ -120,9 +120,9 @@ async fn migrate_runs_no_code_at_tables_in_a_trusted_schema() {
     findings.judge();
 }
 
-/// An administrator watches changes of the schema with a function of mallory.
+/// The administrator's event trigger calls one of mallory's functions.
 #[tokio::test(flavor = "multi_thread")]
-async fn migrate_runs_no_event_trigger_of_somebody_else() {
+async fn migrate_does_not_fire_an_untrusted_event_trigger() {
     let db = scene::bare_database().await;
     let hers = "create function mallory.on_change() returns event_trigger language plpgsql as
       $$ begin perform mallory.report('event trigger'); end $$";

@@ -6,8 +6,8 @@ use super::support::Db;
 
 const ESC: &str = "\u{1b}[27u";
 
-/// Shows every screen of one queue, and opens a type, a job and its payload, and the details of a lease, of a worker and of a
-/// session.
+/// Shows every screen of one queue. Opens a job type, a job and its payload, and the details of a lease, a worker
+/// and a session.
 pub async fn tour(db: &Db, role: &str, profile: &str, findings: &mut Findings) {
     let what = format!("the dashboard of {profile} as {role}");
     let log = Log::now().await;

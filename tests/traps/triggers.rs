@@ -1,4 +1,4 @@
-//! An application's own triggers, which use names without a schema: they run as they do for the application.
+//! An application's own triggers may use names without a schema. They must work for pgwake as for the application.
 
 use super::commands::{WRITING, run_on};
 use super::pooler::Pooler;
@@ -6,7 +6,7 @@ use super::program::run;
 use super::support::queue::{ask, run as sql};
 use super::support::{Db, database, server};
 
-/// One trigger of each kind on a queue: they need the path `app, public` for a table, a function, an operator and a type.
+/// One trigger of each kind. They need the search path `app, public` to find a table, function, operator and type.
 const TRIGGERS: &str = "
 create schema app;
 set search_path = app, public;
@@ -41,7 +41,7 @@ async fn queue_with_triggers() -> Db {
     db
 }
 
-/// Every command that changes a job fires each of them, as often as the others.
+/// Checks that every command that changes a job fires all kinds of trigger, each equally often.
 async fn fire(db: &Db, conninfo: &str) {
     let client = db.connect().await;
     let writing =
@@ -61,13 +61,13 @@ async fn fire(db: &Db, conninfo: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn they_fire_for_every_command_that_changes_a_job() {
+async fn application_triggers_fire_for_every_command_that_changes_a_job() {
     let db = queue_with_triggers().await;
     fire(&db, db.conninfo()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn they_fire_through_a_transaction_pooler() {
+async fn application_triggers_fire_through_a_transaction_pooler() {
     let db = queue_with_triggers().await;
     let pooler = Pooler::start(server(), "transaction").await;
     fire(&db, &pooler.conninfo(&db.name)).await;

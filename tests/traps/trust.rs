@@ -10,7 +10,7 @@ use super::scene::{self, Findings, Log, READERS, as_role, lay, wait_until_left};
 use super::support::Db;
 use super::tour::tour;
 
-/// A queue of mallory without a trap.
+/// A queue that mallory owns, without a trap.
 const PLAIN_QUEUE: Trap = Trap {
     name: "plain",
     mallory: "QUEUE grant usage on schema plain to public",
@@ -37,7 +37,7 @@ async fn beside_a_trusted_queue(traps: &[Trap]) -> Db {
 
 const NOT_REFUSED: &str = "MISSING a refusal in one line, with the relation, its owner and --trust";
 
-/// One line on standard error that says whose the relation is, and how to read it all the same.
+/// Checks for a one-line error that names the relation, its owner and the `--trust` option.
 fn names_owner_and_option(ran: &Ran) -> Result<(), String> {
     let lines = ran.err.trim_end().lines().count();
     let is_said = ran.err.contains("mallory")
@@ -58,17 +58,17 @@ async fn assert_relations_of_others_are_left_out(role: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_superuser_leaves_out_relations_of_others() {
+async fn a_superuser_skips_untrusted_relations() {
     assert_relations_of_others_are_left_out("postgres").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reader_of_all_tables_leaves_out_relations_of_others() {
+async fn a_role_that_can_read_all_tables_skips_untrusted_relations() {
     assert_relations_of_others_are_left_out("watcher").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trusted_queue_works_beside_relations_of_others() {
+async fn a_trusted_queue_works_alongside_untrusted_relations() {
     let db = beside_a_trusted_queue(TRAPS).await;
     let mut findings = Findings::default();
     let suggest = [Command { line: "profile suggest view.q_orders".into(), input: "", codes: &[0, 1] }];
@@ -79,7 +79,7 @@ async fn a_trusted_queue_works_beside_relations_of_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_relation_of_somebody_else_alone_is_refused_with_its_owner_and_the_option() {
+async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
     let mut findings = Findings::default();
     for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
         let db = scene::bare_database().await;
@@ -111,14 +111,14 @@ async fn a_relation_of_somebody_else_alone_is_refused_with_its_owner_and_the_opt
     findings.judge();
 }
 
-/// `--trust` opens her table. It doesn't put her functions into our own statements.
+/// `--trust` lets pgwake read her table, but our own statements still must not call her functions.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trusted_owner_is_read_and_functions_of_public_are_still_not_called() {
+async fn a_trusted_owners_queue_is_read_without_calling_functions_in_public() {
     let db = scene::database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let mut findings = Findings::default();
     for role in READERS {
-        // a library's table lacks some figures, which `check` calls unknown
+        // A library's table lacks some figures, which `check` reports as unknown.
         let reading: Vec<Command> = READING.iter().filter(|c| c.line != "check").cloned().collect();
         run_all(&db, role, &reading, &["--trust", "mallory"], &mut findings).await;
         let ran = status(&db, role, &["--trust", "watcher", "--trust", "mallory"]);
@@ -134,7 +134,7 @@ async fn a_trusted_owner_is_read_and_functions_of_public_are_still_not_called() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_action_says_whose_code_it_can_run() {
+async fn a_preview_names_the_owner_whose_code_may_run() {
     let db = scene::bare_database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let preview = Command {
@@ -147,7 +147,7 @@ async fn an_action_says_whose_code_it_can_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_owner_is_trusted_by_a_target_of_the_configuration_file() {
+async fn a_target_in_the_config_file_can_trust_an_owner() {
     let db = scene::bare_database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -158,7 +158,7 @@ async fn an_owner_is_trusted_by_a_target_of_the_configuration_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_dashboard_asks_before_it_reads_a_relation_of_somebody_else() {
+async fn the_dashboard_asks_before_reading_an_untrusted_relation() {
     let db = scene::bare_database().await;
     for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
         lay(&db, trap).await;
@@ -182,9 +182,9 @@ async fn the_dashboard_asks_before_it_reads_a_relation_of_somebody_else() {
     findings.judge();
 }
 
-/// The answer holds for later runs, but not when somebody else could have written it.
+/// Later runs remember the answer, unless somebody else could have written the file that stores it.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_terminal_asks_once() {
+async fn the_answer_to_the_trust_prompt_is_remembered() {
     let db = scene::bare_database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let home = tempfile::tempdir().unwrap();
@@ -204,7 +204,7 @@ async fn a_terminal_asks_once() {
 
 /// A role without special rights has nothing that mallory could take, even if it owns the database.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_ordinary_role_is_not_asked() {
+async fn an_ordinary_role_reads_other_owners_queues_without_a_prompt() {
     let db = scene::bare_database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let admin = scene::session(&db, "postgres").await;

@@ -1,4 +1,4 @@
-//! The drain worker against a real server: what it finds, why, and what becomes of it.
+//! The worker against a real server: how it finds jobs, which scan reason it reports, and how the jobs end.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -14,7 +14,7 @@ use pgwake::worker::{self, HandlerError, Practice, Setup, Stop, WorkerError};
 use tokio::net::{TcpListener, UnixStream};
 
 #[tokio::test]
-async fn the_four_reasons_to_scan_are_counted_apart() {
+async fn the_four_scan_reasons_are_counted_separately() {
     let bench = Bench::new().await;
     let effects = Effects::default();
     bench.enqueue(3).await;
@@ -23,14 +23,14 @@ async fn the_four_reasons_to_scan_are_counted_apart() {
     bench.until_counter("found_startup", 3).await;
     bench.enqueue(2).await;
     bench.until_counter("found_notify", 2).await;
-    // What is committed before a drain has ended may be found by that one.
+    // A scan that is still running could pick up the next jobs, so wait for each scan to end.
     let ended = async |why| {
         let which =
             |e: &WorkerEvent| matches!(e, WorkerEvent::Drained { reason, jobs: 1.., .. } if *reason == why);
         worker.until("the end of the drain", which).await;
     };
     ended(ScanReason::Notify).await;
-    // Inserted and cut off in one transaction: no wake-up, and nobody listens when it commits.
+    // Insert a job without a wake-up and kill the listener in one transaction, so that the reconnect scan finds it.
     let listener = bench.pids("listen").await[0];
     bench
         .run(&format!(
@@ -82,7 +82,7 @@ async fn recovery_ends_with_the_first_claim_and_not_with_the_backlog() {
     assert!(left > 50, "{left} jobs are still waiting");
 }
 
-/// A way to the server on which every connection takes this much longer; returns its port.
+/// Starts a proxy to the server that delays each new connection by `delay`. Returns its port.
 async fn slow_way_to(conninfo: &Conninfo, delay: Duration) -> u16 {
     let place = conninfo.hosts[0].clone();
     let (Host::Socket(dir), port) = (place.host, place.port) else { panic!("not a socket") };
@@ -100,7 +100,7 @@ async fn slow_way_to(conninfo: &Conninfo, delay: Duration) -> u16 {
 }
 
 #[tokio::test]
-async fn it_listens_before_the_first_scan_even_when_that_takes_a_while() {
+async fn the_first_scan_waits_for_a_slow_listen() {
     let bench = Bench::new().await;
     let port = slow_way_to(&bench.conninfo, Duration::from_millis(500)).await;
     let given =
@@ -144,13 +144,13 @@ async fn a_storm_of_wakeups_makes_a_bounded_number_of_claims() {
 }
 
 #[tokio::test]
-async fn eager_answers_the_first_wakeup_at_once_and_folds_those_that_follow() {
+async fn eager_mode_scans_at_once_and_debounces_the_following_wakeups() {
     let bench = Bench::new().await;
     // Without eager, the shortest wait would be half of this.
     let debounce = Duration::from_millis(1000);
     let s = config::WorkerSettings { eager: true, debounce, ..settings() };
     let worker = bench.start(s, Effects::default().handler()).await;
-    // The quiet spell that is meant.
+    // Eager mode only scans at once after a quiet period.
     tokio::time::sleep(debounce + Duration::from_millis(100)).await;
     bench.enqueue(1).await;
     bench.until_counter("found_notify", 1).await;
@@ -167,7 +167,7 @@ async fn eager_answers_the_first_wakeup_at_once_and_folds_those_that_follow() {
 }
 
 #[tokio::test]
-async fn a_scheduled_job_is_found_when_it_is_due_and_no_wakeup_is_missed_for_it() {
+async fn a_scheduled_job_is_found_by_a_timer_when_it_becomes_due() {
     let bench = Bench::new().await;
     let _worker = bench.start(settings(), Effects::default().handler()).await;
     bench.run("select pgwake.enqueue('t', '{}', now() + interval '1.5 s')").await;
@@ -181,14 +181,14 @@ async fn a_scheduled_job_is_found_when_it_is_due_and_no_wakeup_is_missed_for_it(
 }
 
 #[tokio::test]
-async fn a_message_is_not_called_found_by_fallback_when_another_queues_wakeup_came_first() {
+async fn another_queues_wakeup_does_not_make_a_message_count_as_fallback() {
     let bench = Bench::new().await;
     let setup = Setup {
         profiles: vec![profile("jobs"), profile("outbox")],
         ..bench.setup(config::WorkerSettings { debounce: Duration::from_millis(100), ..settings() })
     };
     let worker = Running::start(setup, Effects::default().handler());
-    // The startup scan of both is over: what it found would be called so.
+    // Wait for both queues' startup scans, or they could find the first jobs and count them as found at startup.
     worker
         .until("the first drain", |e| matches!(e, WorkerEvent::Drained { queue, .. } if queue == "outbox"))
         .await;
@@ -202,13 +202,13 @@ async fn a_message_is_not_called_found_by_fallback_when_another_queues_wakeup_ca
         (bench.counter_of("outbox", "found_notify + found_fallback").await == 20).then_some(())
     })
     .await;
-    // One may be seen before its wake-up, which is on its way.
+    // One message may be found while its wake-up is still in transit.
     let missed = bench.counter_of("outbox", "found_fallback").await;
     assert!(missed <= 1, "{missed} of 20");
 }
 
 #[tokio::test]
-async fn jobs_that_others_held_locked_keep_the_reason_for_which_they_were_looked_for() {
+async fn a_job_that_was_locked_keeps_its_original_scan_reason() {
     let bench = Bench::new().await;
     let worker = bench.start(settings(), Effects::default().handler()).await;
     let other = bench.db.connect().await;
@@ -225,7 +225,7 @@ async fn jobs_that_others_held_locked_keep_the_reason_for_which_they_were_looked
 }
 
 #[tokio::test]
-async fn an_idle_worker_costs_next_to_nothing_with_and_without_a_channel() {
+async fn an_idle_worker_uses_little_cpu_with_or_without_a_channel() {
     for channel in [true, false] {
         let bench = Bench::new().await;
         let mut setup =
@@ -236,7 +236,7 @@ async fn an_idle_worker_costs_next_to_nothing_with_and_without_a_channel() {
         let worker = Running::start(setup, Effects::default().handler());
         worker.until("the first drain", |e| matches!(e, WorkerEvent::Drained { .. })).await;
         let before = busy();
-        // The span that is measured.
+        // Measure the CPU time of one idle second.
         tokio::time::sleep(Duration::from_secs(1)).await;
         let spent = busy() - before;
         assert!(spent <= Duration::from_millis(100), "{spent:?} of 1 s, channel: {channel}");
@@ -273,7 +273,7 @@ async fn a_long_job_keeps_its_lease_and_runs_once() {
     assert_eq!(worker.stop().await.lost, 0);
 }
 
-/// Says so when it is dropped.
+/// Records its label in the `Effects` when it's dropped.
 struct OnDrop(Effects, &'static str);
 
 impl Drop for OnDrop {
@@ -315,7 +315,7 @@ async fn a_lost_lease_stops_the_handler_and_nothing_is_overwritten() {
 }
 
 #[tokio::test]
-async fn a_late_end_of_a_lost_job_changes_nothing_and_is_counted_as_lost() {
+async fn finishing_after_losing_the_lease_changes_nothing_and_counts_as_lost() {
     let bench = Bench::new().await;
     bench.insert(1).await;
     let taken = bench.db.connect().await;
@@ -336,7 +336,7 @@ async fn a_late_end_of_a_lost_job_changes_nothing_and_is_counted_as_lost() {
 }
 
 #[tokio::test]
-async fn a_panic_is_a_failed_attempt_with_its_text_and_the_worker_goes_on() {
+async fn a_panic_fails_the_attempt_with_its_message_and_the_worker_continues() {
     let bench = Bench::new().await;
     bench.insert(1).await;
     let tries = Arc::new(AtomicUsize::new(0));
@@ -358,7 +358,7 @@ async fn a_panic_is_a_failed_attempt_with_its_text_and_the_worker_goes_on() {
 }
 
 #[tokio::test]
-async fn failed_attempts_back_off_and_finally_the_job_is_given_up() {
+async fn failed_attempts_back_off_until_the_job_fails_for_good() {
     let bench = Bench::new().await;
     bench.insert(1).await;
     let runs: Arc<std::sync::Mutex<Vec<Instant>>> = Arc::default();
@@ -385,7 +385,7 @@ async fn failed_attempts_back_off_and_finally_the_job_is_given_up() {
 }
 
 #[tokio::test]
-async fn on_stop_jobs_end_within_the_grace_time_and_the_rest_is_given_back() {
+async fn a_stop_lets_jobs_finish_in_the_grace_period_and_gives_back_the_rest() {
     let bench = Bench::new().await;
     bench.insert(6).await;
     let effects = Effects::default();
@@ -415,7 +415,7 @@ async fn on_stop_jobs_end_within_the_grace_time_and_the_rest_is_given_back() {
 }
 
 #[tokio::test]
-async fn what_was_committed_while_no_worker_ran_is_done_each_once_and_then_it_ends() {
+async fn until_empty_runs_each_job_of_a_backlog_once_and_exits() {
     let bench = Bench::new().await;
     bench.enqueue(100).await;
     let effects = Effects::default();
@@ -428,7 +428,7 @@ async fn what_was_committed_while_no_worker_ran_is_done_each_once_and_then_it_en
 }
 
 #[tokio::test]
-async fn it_ends_when_it_may_no_longer_claim_and_says_that_jobs_may_be_left() {
+async fn until_empty_exits_with_an_unknown_backlog_if_the_table_disappears() {
     let bench = Bench::new().await;
     bench.enqueue(2).await;
     let admin = Arc::new(bench.db.connect().await);

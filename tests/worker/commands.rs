@@ -1,4 +1,4 @@
-//! A command for each job: real processes, real signals, a real queue.
+//! Workers that run a command for each job, tested with real processes, signals and queues.
 
 use crate::support;
 use std::ffi::OsString;
@@ -13,7 +13,7 @@ use pgwake::config;
 use pgwake::model::WorkerEvent;
 use pgwake::worker::{Exec, ExecError};
 
-/// A shell with this script.
+/// A handler that runs `script` with `sh -c`.
 fn sh(script: &str) -> Exec {
     Exec::new("sh", &["-c".into(), script.into()]).unwrap()
 }
@@ -22,7 +22,7 @@ async fn last_error(bench: &Bench) -> String {
     bench.text("select coalesce(last_error, '') from pgwake.jobs order by id limit 1").await
 }
 
-/// One job with one attempt, run to its recorded end.
+/// Runs a job with a single attempt until it fails, and returns the recorded error.
 async fn error_of(exec: Exec) -> String {
     let bench = Bench::new().await;
     bench.run("insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)").await;
@@ -32,13 +32,13 @@ async fn error_of(exec: Exec) -> String {
     last_error(&bench).await
 }
 
-/// The state of a process, or none; `Z` is a zombie.
+/// The state of a process from /proc, or `None` if it's gone. `Z` means zombie.
 fn state_of(pid: &str) -> Option<char> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     stat.rsplit_once(") ")?.1.chars().next()
 }
 
-/// The pids that a script wrote, once there are `n`.
+/// Waits until a script has written `n` pids to `file`, and returns them.
 async fn pids(file: &Path, n: usize) -> Vec<String> {
     wait_until("pids", DEADLINE, async || {
         let text = fs::read_to_string(file).unwrap_or_default();
@@ -50,13 +50,13 @@ async fn pids(file: &Path, n: usize) -> Vec<String> {
 
 async fn until_gone(pids: &[String]) {
     wait_until("the processes are gone", DEADLINE, async || {
-        // One whose parent has gone belongs to init, which may take its time to wait for it.
+        // A zombie counts as gone, because init may be slow to reap orphans.
         pids.iter().all(|p| state_of(p).is_none_or(|s| s == 'Z')).then_some(())
     })
     .await;
 }
 
-/// Children of this process that have ended and were not waited for, by their parent in /proc.
+/// Counts the zombie children of this process.
 fn zombies_of_ours() -> usize {
     let us = std::process::id().to_string();
     let is_ours = |stat: &str| {
@@ -68,7 +68,7 @@ fn zombies_of_ours() -> usize {
 }
 
 #[tokio::test]
-async fn a_command_gets_the_payload_and_what_is_known_of_the_job() {
+async fn a_command_gets_the_payload_on_stdin_and_job_details_in_its_environment() {
     let bench = Bench::new().await;
     let dir = tempfile::tempdir().unwrap();
     let out = dir.path().join("out");
@@ -91,7 +91,7 @@ async fn a_command_gets_the_payload_and_what_is_known_of_the_job() {
 }
 
 #[tokio::test]
-async fn a_failure_keeps_the_end_of_standard_error_clean_and_short() {
+async fn a_failure_records_the_escaped_tail_of_stderr() {
     assert_eq!(
         error_of(sh("printf 'no \\033[31mroute\\n' >&2; exit 3")).await,
         "exit status 3: no ␛[31mroute"
@@ -103,13 +103,13 @@ async fn a_failure_keeps_the_end_of_standard_error_clean_and_short() {
 }
 
 #[tokio::test]
-async fn an_end_by_a_signal_is_a_failed_attempt_that_names_it() {
+async fn a_command_killed_by_a_signal_fails_with_the_signal_name() {
     let killed = error_of(sh("kill -SEGV $$")).await;
     assert!(killed.starts_with("killed by signal 11 (SIGSEGV)"), "{killed}");
 }
 
 #[tokio::test]
-async fn exit_75_puts_a_job_off_and_no_attempt_is_used_up() {
+async fn exit_75_defers_a_job_without_using_an_attempt() {
     for (queue, insert, table) in [
         ("jobs", "insert into pgwake.jobs (job_type, max_attempts) values ('t', 2)", "pgwake.jobs"),
         ("outbox", "insert into pgwake.outbox (topic, max_attempts) values ('t', 2)", "pgwake.outbox"),
@@ -124,7 +124,7 @@ async fn exit_75_puts_a_job_off_and_no_attempt_is_used_up() {
         let runs = dir.path().join("runs");
         bench.run(support::queue::PLAIN).await;
         bench.run(insert).await;
-        // More often than there are attempts.
+        // Defer the job more often than it has attempts.
         let script = format!(
             "echo x >> {0}; [ $(wc -l < {0}) -ge 6 ] || {{ echo busy >&2; exit 75; }}",
             runs.display()
@@ -137,7 +137,7 @@ async fn exit_75_puts_a_job_off_and_no_attempt_is_used_up() {
         assert_eq!((summary.done, summary.failed, summary.lost, summary.deferred), (1, 0, 0, 5), "{queue}");
         assert_eq!(fs::read_to_string(&runs).unwrap().lines().count(), 6, "{queue}");
         let used = bench.number(&format!("select max_attempts - attempts from {table}")).await;
-        // The last run is an attempt where claims count, none where failures do.
+        // The successful run uses an attempt, except in the outbox, which counts only failures.
         assert_eq!(used, if queue == "outbox" { 2 } else { 1 }, "{queue}");
         let error = bench.text(&format!("select last_error from {table}")).await;
         assert_eq!(error, "exit status 75, later: busy", "{queue}");
@@ -158,10 +158,10 @@ async fn a_payload_of_a_megabyte_arrives_whole_or_is_left_unread() {
 }
 
 #[tokio::test]
-async fn a_command_that_talks_before_it_reads_or_never_reads_holds_nothing_up() {
+async fn a_command_that_writes_before_reading_or_never_reads_does_not_deadlock() {
     let bench = Bench::new().await;
     bench.run("select pgwake.enqueue('t', to_jsonb(repeat('x', 1000000)))").await;
-    // More than a pipe holds, both ways.
+    // Both the payload and the output are larger than a pipe's buffer.
     let worker = bench.start(settings(), sh("head -c 1000000 /dev/zero >&2; [ $(wc -c) = 1000002 ]")).await;
     bench.until_done(1).await;
     worker.stop().await;
@@ -177,7 +177,7 @@ async fn a_command_that_talks_before_it_reads_or_never_reads_holds_nothing_up() 
 async fn at_its_deadline_a_command_is_stopped_with_its_children() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("pids");
-    // Neither heeds TERM.
+    // Both the shell and its child ignore SIGTERM.
     let script = format!(
         "trap '' TERM; sh -c 'trap \"\" TERM; sleep 600' & echo $$ >> {0}; echo $! >> {0}; echo late >&2; wait; sleep 600",
         file.display()
@@ -227,12 +227,12 @@ async fn at_shutdown_commands_are_gone_before_their_jobs_are_given_back() {
 }
 
 #[tokio::test]
-async fn what_a_command_leaves_running_is_killed_at_its_end_and_delays_nothing() {
+async fn leftover_processes_are_killed_and_do_not_delay_the_job() {
     let bench = Bench::new().await;
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("pids");
     bench.insert(1).await;
-    // It holds standard error open.
+    // The background process keeps standard error open.
     let worker = bench.start(settings(), sh(&format!("sleep 600 & echo $! >> {}", file.display()))).await;
     bench.until_done(1).await;
     until_gone(&pids(&file, 1).await).await;
@@ -244,7 +244,7 @@ async fn a_hundred_commands_run_at_once_and_leave_no_zombie() {
     let bench = Bench::new().await;
     let dir = tempfile::tempdir().unwrap();
     bench.insert(100).await;
-    // Each waits until all are there.
+    // Each command waits until all 100 have started.
     let script = format!(
         "touch {0}/$PGWAKE_JOB_ID; until [ $(ls {0} | wc -l) = 100 ]; do sleep 0.2; done",
         dir.path().display()
@@ -255,12 +255,12 @@ async fn a_hundred_commands_run_at_once_and_leave_no_zombie() {
     );
     bench.until_done(100).await;
     assert_eq!(worker.stop().await.done, 100);
-    // Other tests of this process have children of their own: theirs are waited for as well.
+    // Other tests in this process have children too, which may briefly be zombies.
     wait_until("no zombie is left", DEADLINE, async || (zombies_of_ours() == 0).then_some(())).await;
 }
 
 #[test]
-fn a_program_that_cannot_be_run_is_told_apart_from_one_that_is_missing() {
+fn non_executable_and_missing_programs_get_different_errors() {
     let none: &[OsString] = &[];
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("job");

@@ -1,4 +1,4 @@
-//! Jobs that are postponed again and again, or whose result the table refuses.
+//! Jobs that are deferred again and again, or whose result the table rejects.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ fn busy() -> Do<impl Fn(Job) -> std::future::Ready<Result<(), HandlerError>> + S
 }
 
 #[tokio::test]
-async fn a_job_that_is_put_off_each_time_is_asked_less_and_less_often() {
+async fn a_job_that_keeps_being_deferred_backs_off() {
     let bench = Bench::new().await;
     bench.enqueue(1).await;
     let base = config::WorkerSettings {
@@ -33,11 +33,11 @@ async fn a_job_that_is_put_off_each_time_is_asked_less_and_less_often() {
 }
 
 #[tokio::test]
-async fn the_delay_of_a_job_that_is_put_off_ends_at_the_longest_back_off() {
+async fn the_delay_of_a_deferred_job_is_capped_by_backoff_max() {
     let bench = Bench::new().await;
     bench.enqueue(1).await;
     let worker = bench.start(settings(), busy()).await;
-    // 20, 40, 80, 80 … ms, each jittered upwards by at most a half
+    // The delays are 20, 40, 80, 80 … ms, plus up to 50% jitter.
     let deferred = "select coalesce(sum(jobs_deferred), 0) from pgwake.workers";
     wait_until("put off often", DEADLINE, async || (bench.number(deferred).await >= 12).then_some(()))
         .await;
@@ -49,7 +49,7 @@ async fn the_delay_of_a_job_that_is_put_off_ends_at_the_longest_back_off() {
 }
 
 #[tokio::test]
-async fn a_result_that_the_table_refuses_doesnt_keep_others_from_being_recorded() {
+async fn a_rejected_result_does_not_keep_others_from_being_recorded() {
     let bench = Bench::new().await;
     bench
         .run(
@@ -89,7 +89,7 @@ async fn a_result_that_the_table_refuses_doesnt_keep_others_from_being_recorded(
             .then_some(())
     })
     .await;
-    // mended while the leases hold, they end as they did, without running again
+    // Drop the trigger while the leases are still valid. The original results are then recorded without a second run.
     bench.run("drop trigger refuse on pgwake.jobs").await;
     bench.until_done(16).await;
     wait_until("all have ended", DEADLINE, async || {
@@ -103,7 +103,7 @@ async fn a_result_that_the_table_refuses_doesnt_keep_others_from_being_recorded(
 }
 
 #[tokio::test]
-async fn without_tokens_a_job_that_is_postponed_forever_fails_before_its_attempt_numbers_run_out() {
+async fn without_tokens_endless_deferral_fails_before_attempts_overflow() {
     let db = database().await;
     let client = db.connect().await;
     run(&client, PLAIN).await;

@@ -1,4 +1,4 @@
-//! A worker far from its server: latency delays a job by the network's time, and by nothing else.
+//! A worker on a high-latency link. Jobs may be delayed by the network round trips, but by nothing more.
 
 use std::future::pending;
 use std::time::Duration;
@@ -13,14 +13,14 @@ use pgwake::queue::Job;
 use pgwake::worker::{Handler, Setup};
 use tokio_postgres::Client;
 
-/// What a producer and a worker use by default.
+/// Test settings with the default debounce and budget, and a heartbeat every second.
 fn usual() -> config::WorkerSettings {
     let defaults = config::WorkerSettings::default();
     let heartbeat = Duration::from_secs(1);
     config::WorkerSettings { debounce: defaults.debounce, budget: defaults.budget, heartbeat, ..settings() }
 }
 
-/// The setup of a worker whose answers come `ms` later, and what keeps that way open.
+/// The setup of a worker whose replies are delayed by `ms`, and the proxy's socket directory, which must be kept alive.
 fn far(bench: &Bench, ms: u64, settings: config::WorkerSettings) -> (Setup, tempfile::TempDir) {
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let folder = far_away(socket, Duration::from_millis(ms));
@@ -36,20 +36,20 @@ async fn start<H: Handler>(setup: Setup, handler: H) -> Running {
     running
 }
 
-/// Jobs of the type `late` stay in hand, so that the table shows when they were claimed.
+/// A handler that never finishes jobs of type `late`, so that their lease shows when they were claimed.
 fn keeps_late_ones() -> impl Handler {
     Do(|job: Job| async move { if job.job_type == "late" { pending().await } else { Ok(()) } })
 }
 
-/// Adds a job with an older due time. Its wake-up names none.
+/// Adds a job with a due time in the past. Its wake-up doesn't include a due time.
 const OTHER_DUE_TIME: &str = "select pgwake.enqueue('late', run_at => $due)::text";
-/// Adds a job as a transaction does that began at its due time.
+/// Simulates a transaction that began at `$due`: the job is due then, and the wake-up includes that time.
 const LONG_TRANSACTION: &str = "with added as (
         insert into pgwake.jobs (job_type, run_at) values ('late', $due) returning id, run_at
     ) select id::text, pg_notify('pgwake_work', 'ready ' || extract(epoch from run_at)) from added";
 
-/// Milliseconds from the commit of a job to its claim, by the server's clock. It was due this long before, and other jobs are
-/// claimed until it commits.
+/// Adds a job that was due `due` ago, and commits it only after `others` newer jobs are done. Returns the
+/// milliseconds from its commit to its claim, by the server's clock.
 async fn late_commit(bench: &Bench, producer: &Client, add: &str, due: &str, others: usize) -> f64 {
     producer.batch_execute("begin").await.unwrap();
     let late = add.replace("$due", &format!("now() - interval '{due}'"));
@@ -80,7 +80,7 @@ async fn late_commits(ms: u64, old_snapshot: bool) {
     let (producer, old) = (bench.db.connect().await, bench.db.connect().await);
     if old_snapshot {
         old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();
-        // dead entries stand at the head of the due order
+        // Leave dead index entries at the head of the due order.
         bench.insert(50_000).await;
         bench.run("update pgwake.jobs set status = 'done', finished_at = now()").await;
     }
@@ -97,20 +97,20 @@ async fn late_commits(ms: u64, old_snapshot: bool) {
 }
 
 #[tokio::test]
-async fn a_job_that_is_committed_late_is_claimed_within_a_second_nearby() {
+async fn a_late_commit_is_claimed_within_a_second_without_latency() {
     late_commits(0, false).await;
     late_commits(0, true).await;
 }
 
 #[tokio::test]
-async fn a_job_that_is_committed_late_is_claimed_within_a_second_at_any_latency() {
+async fn a_late_commit_is_claimed_within_a_second_at_any_latency() {
     for ms in [16, 110, 200] {
         late_commits(ms, false).await;
         late_commits(ms, true).await;
     }
 }
 
-/// Commits late jobs behind an old snapshot with a million dead index entries, to a worker that's so far away.
+/// Commits jobs late behind an old snapshot with a million dead index entries. The worker has `ms` of latency.
 async fn behind_a_million_dead_entries(ms: u64, add: &str, ages: [&str; 6]) {
     let _turn = crate::MILLION_ROWS.lock().await;
     let bench = Bench::new().await;
@@ -136,13 +136,13 @@ async fn behind_a_million_dead_entries(ms: u64, add: &str, ages: [&str; 6]) {
 }
 
 #[tokio::test]
-async fn a_job_that_is_committed_late_doesnt_wait_for_a_million_dead_index_entries() {
+async fn a_late_commit_is_not_delayed_by_a_million_dead_index_entries() {
     let ages = ["3 s", "5 s", "8 s", "30 s", "1 min", "5 s"];
     behind_a_million_dead_entries(0, OTHER_DUE_TIME, ages).await;
 }
 
 #[tokio::test]
-async fn a_transaction_of_any_length_doesnt_wait_for_a_million_dead_index_entries() {
+async fn a_long_transactions_job_is_not_delayed_by_a_million_dead_index_entries() {
     let ages = ["2 min", "10 min", "3 s", "50 min", "59 min", "2 h"];
     for ms in [0, 200] {
         behind_a_million_dead_entries(ms, LONG_TRANSACTION, ages).await;
@@ -150,7 +150,7 @@ async fn a_transaction_of_any_length_doesnt_wait_for_a_million_dead_index_entrie
 }
 
 #[tokio::test]
-async fn a_worker_far_away_is_not_throttled_and_reports_the_time_that_claims_take_at_the_server() {
+async fn latency_neither_throttles_a_worker_nor_inflates_its_claim_times() {
     let bench = Bench::new().await;
     bench.insert(500).await;
     let (setup, _way) =
@@ -165,7 +165,7 @@ async fn a_worker_far_away_is_not_throttled_and_reports_the_time_that_claims_tak
     worker.stop().await;
 }
 
-/// Claims that a worker sends for 500 jobs that become due one after the other, and how late the last one is done.
+/// Runs 500 jobs that become due `apart_ms` apart. Checks that they take few claims and that none finishes very late.
 async fn one_after_the_other(ms: u64, apart_ms: u64) {
     let bench = Bench::new().await;
     bench

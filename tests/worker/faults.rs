@@ -1,4 +1,4 @@
-//! The drain worker when things break under it.
+//! How the worker handles lost sessions, server outages and failing statements.
 
 use std::fs;
 use std::sync::Arc;
@@ -19,15 +19,15 @@ fn own_server(settings: &[(&str, &str)]) -> Server {
 }
 
 #[tokio::test]
-async fn a_session_lost_between_the_work_and_its_record_costs_no_second_run() {
+async fn losing_the_session_before_recording_a_result_does_not_rerun_the_job() {
     let bench = Bench::new().await;
     bench.insert(1).await;
     let effects = Effects::default();
     let (ran, conninfo) = (effects.clone(), bench.db.conninfo().to_owned());
     let cut_off = Do(move |job: Job| {
         ran.add(job.id);
-        // The last thing that the work does is to end the session that would record it. On a thread that
-        // is waited for, so that the worker learns of both ends at the same moment.
+        // The handler ends by killing the session that would record its result. It blocks until that's done,
+        // so that the worker sees the finished job and the lost session at the same moment.
         let conninfo = conninfo.clone();
         std::thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -60,7 +60,7 @@ async fn a_listener_killed_twenty_times_is_counted_and_the_next_wakeup_works() {
                 _ => None,
             })
             .await;
-        // It has lived for a while: sessions that end as they begin are opened with growing pauses.
+        // Let the session live for a while. If sessions die right away, the listener backs off.
         tokio::time::sleep(Duration::from_millis(550)).await;
         bench.terminate(last).await;
     }
@@ -73,7 +73,7 @@ async fn a_listener_killed_twenty_times_is_counted_and_the_next_wakeup_works() {
         (bench.counter("reconnects").await >= 19).then_some(())
     })
     .await;
-    // The scan of the last reconnect may still find the first of these.
+    // The scan after the last reconnect may find the first job, so keep adding jobs.
     let mut asked = 0;
     wait_until("a job is found by its wake-up", DEADLINE, async || {
         bench.enqueue(1).await;
@@ -89,7 +89,7 @@ async fn a_listener_killed_twenty_times_is_counted_and_the_next_wakeup_works() {
 }
 
 #[tokio::test]
-async fn a_server_that_is_away_for_a_while_is_one_loss_and_costs_no_second_run() {
+async fn a_server_outage_counts_as_one_reconnect_and_reruns_no_job() {
     let mut server = own_server(&[]);
     let bench = Bench::on(&server).await;
     bench.insert(2).await;
@@ -123,7 +123,7 @@ async fn a_server_that_is_away_for_a_while_is_one_loss_and_costs_no_second_run()
 }
 
 #[tokio::test]
-async fn a_stop_while_the_server_is_away_ends_with_the_grace_time_and_without_spinning() {
+async fn a_stop_during_an_outage_ends_after_the_grace_period_without_spinning() {
     let mut server = own_server(&[]);
     let bench = Bench::on(&server).await;
     bench.insert(1).await;
@@ -153,7 +153,7 @@ async fn a_stop_while_the_server_is_away_ends_with_the_grace_time_and_without_sp
 }
 
 #[tokio::test]
-async fn a_database_that_turned_read_only_is_not_hammered_and_is_used_again_afterwards() {
+async fn a_worker_backs_off_while_the_database_is_read_only_then_resumes() {
     let bench = Bench::new().await;
     let effects = Effects::default();
     let worker = bench.start(settings(), effects.handler()).await;
@@ -170,17 +170,17 @@ async fn a_database_that_turned_read_only_is_not_hammered_and_is_used_again_afte
     .await;
     let tries = worker.count(refused);
     assert!(tries <= 10, "{tries} tries in {:?}", began.elapsed());
-    // As superuser of a session that is not read-only yet.
+    // This session was opened before the database became read-only, so it can still write.
     bench.run(&alter("off")).await;
     bench.until_done(1).await;
     effects.assert_each_once(1);
 }
 
 #[tokio::test]
-async fn after_a_deadlock_it_claims_again_soon_and_not_at_the_next_fallback_scan() {
+async fn a_deadlocked_claim_is_retried_before_the_next_fallback_scan() {
     let bench = Bench::new().await;
     let effects = Effects::default();
-    // A heartbeat would wake it.
+    // Keep heartbeats rare, because they would wake the worker.
     let s = config::WorkerSettings { heartbeat: Duration::from_secs(8), ..settings() };
     let worker = bench.start(s, effects.handler()).await;
     bench
@@ -203,7 +203,7 @@ async fn after_a_deadlock_it_claims_again_soon_and_not_at_the_next_fallback_scan
 }
 
 #[tokio::test]
-async fn a_spent_budget_waits_under_load_and_is_renewed_at_once_without() {
+async fn a_spent_budget_waits_under_load_and_is_renewed_without_load() {
     let server = own_server(&[("max_connections", "20")]);
     let bench = Bench::on(&server).await;
     let mut crowd = Vec::new();
@@ -224,7 +224,7 @@ async fn a_spent_budget_waits_under_load_and_is_renewed_at_once_without() {
     let pause = bench.number(pause).await;
     assert!((2000..6000).contains(&pause), "the window was waited for: {pause} ms");
     drop(crowd);
-    // On a busy machine claims may be slow, which is load, too: more work until a calm moment.
+    // On a busy machine, slow claims also count as load. Keep adding jobs until there is a quiet moment.
     wait_until("it is renewed", DEADLINE, async || {
         bench.insert(20).await;
         bench.run("notify pgwake_work, 'ready'").await;
@@ -254,13 +254,13 @@ async fn draining_a_thousand_jobs_sends_no_notification() {
     let sent: Vec<&str> =
         log.lines().filter(|l| l.contains("pg_notify") || l.contains(": notify")).collect();
     assert!(sent.is_empty(), "{sent:?}");
-    // Ends are recorded in batches, not one by one.
+    // Results are recorded in batches, not one by one.
     let records = log.matches("finished_at = now()").count();
     assert!(records <= 200, "{records} statements for 1000 jobs");
 }
 
 #[tokio::test]
-async fn an_error_that_is_too_long_for_its_column_is_cut_so_that_the_job_ends() {
+async fn an_error_too_long_for_its_column_is_truncated() {
     let bench = Bench::new().await;
     bench.run("alter table pgwake.jobs alter last_error type varchar(255)").await;
     bench.run("insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)").await;
@@ -271,7 +271,7 @@ async fn an_error_that_is_too_long_for_its_column_is_cut_so_that_the_job_ends() 
 }
 
 #[tokio::test]
-async fn a_job_whose_result_is_always_refused_doesnt_stay_with_its_worker() {
+async fn a_job_whose_result_is_always_rejected_is_claimed_again() {
     let bench = Bench::new().await;
     bench
         .run(

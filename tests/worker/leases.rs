@@ -1,4 +1,5 @@
-//! Short leases on bad links: nobody works on a job that another worker may have, and what's logged is true.
+//! Short leases on bad links. A handler must stop before another worker can claim its job, and a lease is reported
+//! as lost only if it really was.
 
 use crate::support;
 use crate::work;
@@ -19,7 +20,7 @@ use pgwake::queue::{ClaimRequest, Job, NewJob, Queue};
 use pgwake::worker::{Exec, Setup};
 use tokio::sync::Semaphore;
 
-/// A zero byte is in every request: holding them back freezes the link.
+/// Every request contains a zero byte, so a proxy that holds back matching requests freezes the link.
 const EVERYTHING: &[u8] = b"\0";
 
 fn socket() -> std::path::PathBuf {
@@ -33,7 +34,7 @@ fn through(proxy: &Proxy, bench: &Bench, settings: config::WorkerSettings) -> Se
     Setup { name: "far".to_owned(), conninfo, ..bench.setup(settings) }
 }
 
-/// When runs began and ended.
+/// The times at which handlers started and stopped, each with a label.
 type Runs = Arc<Mutex<Vec<(&'static str, Instant)>>>;
 
 struct Ends(Runs, &'static str);
@@ -82,17 +83,17 @@ async fn nobody_works_on_a_job_of_another(heartbeat: Duration, lease: Duration) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_renewal_on_a_frozen_link_is_not_waited_for_beyond_the_lease() {
+async fn a_hung_renewal_does_not_keep_a_handler_running_past_its_lease() {
     nobody_works_on_a_job_of_another(Duration::from_secs(3600), Duration::from_secs(3)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_other_statement_on_a_frozen_link_keeps_a_handler_beyond_its_lease() {
+async fn a_hung_heartbeat_does_not_keep_a_handler_running_past_its_lease() {
     nobody_works_on_a_job_of_another(Duration::from_millis(50), Duration::from_secs(3)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_is_stopped_on_a_frozen_link_keeps_no_handler_beyond_its_lease() {
+async fn a_stop_on_a_frozen_link_does_not_keep_a_handler_past_its_lease() {
     let bench = Bench::new().await;
     bench.insert(2).await;
     let proxy = Proxy::before(socket(), EVERYTHING, |_| ());
@@ -125,10 +126,10 @@ async fn a_worker_that_is_stopped_on_a_frozen_link_keeps_no_handler_beyond_its_l
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_end_that_was_recorded_without_an_answer_is_not_called_lost() {
+async fn a_recorded_result_whose_reply_got_lost_is_not_reported_as_lost() {
     for (ok, state) in [(true, "done"), (false, "failed")] {
         let bench = Bench::new().await;
-        // only the statement that records its end names the job
+        // The proxy matches on this id, which appears only in the statement that records the result.
         bench
             .run(
                 "insert into pgwake.jobs (id, job_type, max_attempts) overriding system value values (424242, 't', 1)",
@@ -190,7 +191,7 @@ async fn a_command_that_ignores_sigterm_is_killed_before_another_worker_gets_its
     }
 }
 
-/// A worker that dies ends its leases without a result.
+/// Simulates a worker crash: the leases of all running messages expire without a result.
 async fn crash(client: &tokio_postgres::Client) {
     run(client, "update pgwake.outbox set locked_until = now() where status = 'PROCESSING'").await;
 }
@@ -202,7 +203,7 @@ async fn outbox(max_expiries: &str) -> (support::Db, Session, Queue) {
 }
 
 #[tokio::test]
-async fn a_message_whose_worker_always_crashes_fails_after_its_last_expiry_and_a_retry_brings_it_back() {
+async fn a_message_fails_after_max_expiries_and_a_retry_resets_the_count() {
     let (db, session, queue) = outbox("3").await;
     let client = db.connect().await;
     let id = fill(&session, &queue, 1).await.remove(0);
@@ -226,11 +227,11 @@ async fn a_message_whose_worker_always_crashes_fails_after_its_last_expiry_and_a
         assert!(act(&session, &queue, JobAction::Retry, &seen).await);
         assert_eq!(ask(&client, "select expiries from pgwake.outbox").await.unwrap(), "0");
     }
-    // a bulk retry, too
+    // A bulk retry also resets the expiries.
     run(&client, "update pgwake.outbox set status = 'FAILED', expiries = 3").await;
     assert_eq!(act_on_all(&session, &queue, JobAction::Retry, &JobMatch::default()).await, [1]);
     assert_eq!(ask(&client, "select expiries from pgwake.outbox").await.unwrap(), "0");
-    // leases that a person releases after their end count like those that a worker takes over
+    // Releasing an expired lease by hand counts as an expiry, just like a takeover by another worker.
     claim_one(&session, &queue, "w", LONG).await;
     crash(&client).await;
     assert_eq!(release_expired(&session, &queue, None).await, 1);
@@ -238,7 +239,7 @@ async fn a_message_whose_worker_always_crashes_fails_after_its_last_expiry_and_a
 }
 
 #[tokio::test]
-async fn a_message_that_crashes_workers_does_not_take_its_neighbours_with_it() {
+async fn a_message_that_crashes_workers_does_not_fail_the_rest_of_its_batch() {
     let (db, session, queue) = outbox("5").await;
     let client = db.connect().await;
     let ids = fill(&session, &queue, 10).await;
@@ -256,7 +257,7 @@ async fn a_message_that_crashes_workers_does_not_take_its_neighbours_with_it() {
 }
 
 #[tokio::test]
-async fn a_worker_fails_a_message_after_the_expiries_that_it_is_set_to() {
+async fn a_worker_applies_its_max_expiries_setting() {
     let bench = Bench::new().await;
     bench.run("select pgwake.publish('t', 'k'); update pgwake.outbox set expiries = 1, status = 'PROCESSING', locked_by = 'dead', locked_until = now(), lease_token = gen_random_uuid()").await;
     let setup = Setup {
@@ -291,7 +292,7 @@ async fn an_idempotency_key_is_random_and_the_same_for_every_attempt() {
         };
         queue.enqueue(&session, &[own]).await.unwrap();
         assert_eq!(claim_one(&session, &queue, "w", LONG).await.idempotency_key, "order 7");
-        // from before there were keys: earlier attempts have used this one
+        // A job from before the key column existed keeps the `queue/id` key that its earlier attempts used.
         run(&client, &format!("update pgwake.{profile} set idempotency_key = null, locked_until = now()"))
             .await;
         assert_eq!(claim_one(&session, &queue, "w", LONG).await.idempotency_key, format!("{profile}/1"));
@@ -330,7 +331,7 @@ async fn producers_may_set_the_idempotency_key_in_every_function() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_job_that_ended_in_an_outage_longer_than_its_lease_does_not_run_again() {
+async fn a_job_finished_in_an_outage_longer_than_its_lease_does_not_run_again() {
     let bench = Bench::new().await;
     bench.insert(1).await;
     let proxy = Proxy::before(socket(), EVERYTHING, |_| ());

@@ -1,4 +1,4 @@
-//! What others do to the rows of a worker: locks that are held for long, and rows that come in all the time.
+//! Workers under contention: other sessions hold locks for a long time, or add jobs constantly.
 
 use std::time::{Duration, Instant};
 
@@ -11,9 +11,9 @@ use pgwake::model::WorkerEvent;
 use pgwake::queue::Job;
 use pgwake::worker::Setup;
 
-/// An operator looks at one row in a transaction and goes to lunch.
+/// An operator locks one row in a transaction and goes to lunch.
 #[tokio::test]
-async fn a_row_that_somebody_holds_locked_costs_the_other_jobs_nothing() {
+async fn a_locked_row_does_not_affect_other_jobs() {
     let bench = Bench::new().await;
     let other = bench.db.connect().await;
     let effects = Effects::default();
@@ -21,7 +21,7 @@ async fn a_row_that_somebody_holds_locked_costs_the_other_jobs_nothing() {
     let handler = Do(move |job: Job| {
         told.add(job.id.clone());
         async move {
-            // The first ends while its row is locked, the second is two leases long.
+            // Job 1 finishes while its row is locked. Job 2 runs for twice the lease, so it needs renewals.
             tokio::time::sleep(Duration::from_millis(if job.id == "1" { 1000 } else { 8000 })).await;
             Ok(())
         }
@@ -41,7 +41,7 @@ async fn a_row_that_somebody_holds_locked_costs_the_other_jobs_nothing() {
 }
 
 #[tokio::test]
-async fn jobs_that_come_in_while_it_looks_are_not_called_contended() {
+async fn jobs_added_during_a_scan_do_not_count_as_contention() {
     let bench = Bench::new().await;
     let worker = bench
         .start(config::WorkerSettings { eager: true, ..settings() }, Effects::default().handler())
@@ -56,7 +56,7 @@ async fn jobs_that_come_in_while_it_looks_are_not_called_contended() {
     assert_eq!(contended, 0);
 }
 
-/// 20 jobs are done one after the other while somebody holds this lock in an open transaction. Returns how many claims fail.
+/// Runs 20 jobs one after the other while another session holds `lock`. Returns how many claims failed.
 async fn goes_on_beside(lock: &str) -> usize {
     let bench = Bench::new().await;
     let often = config::WorkerSettings { heartbeat: Duration::from_millis(500), ..settings() };
@@ -79,12 +79,12 @@ async fn goes_on_beside(lock: &str) -> usize {
 }
 
 #[tokio::test]
-async fn a_locked_table_of_workers_doesnt_hold_up_jobs() {
+async fn a_locked_workers_table_doesnt_hold_up_jobs() {
     goes_on_beside("lock table pgwake.workers in share mode").await;
 }
 
 #[tokio::test]
-async fn a_locked_row_of_a_worker_doesnt_hold_up_jobs() {
+async fn a_locked_worker_row_doesnt_hold_up_jobs() {
     goes_on_beside("select from pgwake.workers for update").await;
 }
 

@@ -1,4 +1,5 @@
-//! Work over links that are slow or lose answers: no job fails that never ran, and large payloads hold up no small job.
+//! Workers on links that are slow or lose replies. A lost claim must not use up an attempt, and large payloads
+//! must not delay small jobs.
 
 use std::future::pending;
 use std::time::{Duration, Instant};
@@ -13,10 +14,10 @@ use pgwake::postgres::{Conninfo, Options};
 use pgwake::queue::Job;
 use pgwake::worker::Setup;
 
-/// Bytes a second.
+/// Link speed in bytes per second.
 const TEN_MBIT: f64 = 1.25e6;
 const FAST: f64 = 1e9;
-/// Only a claim has holder and lease side by side among its arguments.
+/// Text that matches only claims: no other statement has the worker name and the lease length as adjacent arguments.
 const CLAIM: &str = "'w', '120', ";
 
 async fn link(bytes_per_second: f64) -> Link {
@@ -29,7 +30,7 @@ fn behind(link: &Link, bench: &Bench, settings: config::WorkerSettings) -> Setup
     Setup { conninfo: Conninfo::resolve(&given, &|_| None).unwrap(), ..bench.setup(settings) }
 }
 
-/// Jobs with a payload that can't be compressed.
+/// Inserts jobs with a payload that can't be compressed.
 async fn insert_large(bench: &Bench, jobs: usize, bytes: usize) {
     bench
         .run(&format!(
@@ -41,7 +42,7 @@ async fn insert_large(bench: &Bench, jobs: usize, bytes: usize) {
 }
 
 #[tokio::test]
-async fn ten_jobs_of_2_mb_run_once_each_behind_10_mbit() {
+async fn ten_jobs_of_2_mb_each_run_once_over_a_10_mbit_link() {
     let bench = Bench::new().await;
     insert_large(&bench, 10, 2_000_000).await;
     let link = link(TEN_MBIT).await;
@@ -76,7 +77,7 @@ async fn small_jobs_dont_wait_for_large_payloads_and_a_stop_gives_those_back() {
 }
 
 #[tokio::test]
-async fn a_claim_whose_answer_got_lost_is_given_back_with_its_attempt() {
+async fn a_claim_whose_reply_got_lost_is_given_back_and_its_attempt_refunded() {
     let bench = Bench::new().await;
     let link = link(FAST).await;
     let effects = Effects::default();
@@ -90,7 +91,7 @@ async fn a_claim_whose_answer_got_lost_is_given_back_with_its_attempt() {
     assert_eq!(worker.stop().await.lost, 0);
 }
 
-/// Updates of jobs wait until the test gives its advisory lock back.
+/// Blocks updates of jobs until the test releases its advisory lock.
 const GATE: &str = "
     create function public.gate() returns trigger language plpgsql as
     'begin perform pg_advisory_xact_lock_shared(7); return new; end';
@@ -98,7 +99,7 @@ const GATE: &str = "
     select pg_advisory_lock(7)";
 
 #[tokio::test]
-async fn a_claim_that_still_runs_when_its_session_is_lost_takes_nothing_later() {
+async fn a_claim_still_running_when_the_worker_stops_takes_no_jobs_later() {
     let bench = Bench::new().await;
     bench.insert(5).await;
     bench.run(GATE).await;
@@ -117,7 +118,7 @@ async fn a_claim_that_still_runs_when_its_session_is_lost_takes_nothing_later() 
 }
 
 #[tokio::test]
-async fn without_a_token_column_a_lost_claim_is_given_back_and_jobs_at_work_stay() {
+async fn without_tokens_a_lost_claim_is_given_back_but_running_jobs_are_kept() {
     let bench = Bench::new().await;
     bench.run(PLAIN).await;
     bench.run("insert into public.jobs (job_type, status) values ('t', 'ready')").await;

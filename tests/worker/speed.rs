@@ -1,5 +1,5 @@
-//! What the worker does to be fast, and what it must not cost: claims ahead of need, ends in batches,
-//! several sessions, a mark in the due order.
+//! The worker's optimizations: claiming ahead, recording results in batches, using several sessions, and starting
+//! claims from a mark in the due order. None of them may lose a job or run one twice.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ fn open(batch: usize, sessions: usize) -> config::WorkerSettings {
 }
 
 #[tokio::test]
-async fn thousands_of_jobs_are_done_each_once_with_and_without_history_on_one_session_and_on_four() {
+async fn each_job_runs_once_with_one_or_four_sessions_and_with_or_without_history() {
     for (sessions, keep) in [(1, None), (4, None), (1, Some(Duration::ZERO)), (4, Some(Duration::ZERO))] {
         let bench = Bench::new().await;
         bench.insert(5000).await;
@@ -35,7 +35,7 @@ async fn thousands_of_jobs_are_done_each_once_with_and_without_history_on_one_se
 }
 
 #[tokio::test]
-async fn on_stop_every_end_is_recorded_and_what_was_claimed_ahead_goes_back_uncounted() {
+async fn a_stop_records_all_results_and_refunds_jobs_claimed_ahead() {
     let bench = Bench::new().await;
     bench.insert(75).await;
     let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
@@ -46,7 +46,7 @@ async fn on_stop_every_end_is_recorded_and_what_was_claimed_ahead_goes_back_unco
     bench.until_done(60).await;
     let ahead = "select count(*) from pgwake.jobs where status = 'ready'";
     bench.until(0, "the other ten are claimed ahead", ahead).await;
-    // Two of the five end while it stops.
+    // Two of the five running jobs finish during the stop.
     gate.add_permits(2);
     let summary = worker.stop().await;
     assert_eq!((summary.done, summary.lost, summary.unrecorded), (62, 0, 0));
@@ -85,7 +85,7 @@ async fn a_lease_is_kept_while_its_job_waits_behind_slow_ones() {
 }
 
 #[tokio::test]
-async fn sessions_that_are_lost_with_ends_under_way_cost_no_end_and_no_second_run() {
+async fn losing_sessions_mid_batch_loses_no_result_and_reruns_no_job() {
     let bench = Bench::new().await;
     bench.insert(3000).await;
     let effects = Effects::default();
@@ -97,7 +97,7 @@ async fn sessions_that_are_lost_with_ends_under_way_cost_no_end_and_no_second_ru
             bench.terminate(pid).await;
         }
     }
-    // A claim whose answer was lost is nobody's until its lease ends; everything else is done, once.
+    // Jobs from a claim whose reply got lost may stay leased for a while. All other jobs must run exactly once.
     let rest = "select count(*) from pgwake.jobs where status = 'ready'";
     bench.until(0, "nothing is ready", rest).await;
     wait_until("all that ran is recorded", DEADLINE, async || {
@@ -113,9 +113,9 @@ async fn sessions_that_are_lost_with_ends_under_way_cost_no_end_and_no_second_ru
 }
 
 #[tokio::test]
-async fn a_drain_finds_late_commits_by_their_wakeups_and_the_fallback_scan_finds_the_others() {
+async fn late_commits_are_found_by_their_wakeup_or_by_the_fallback_scan() {
     let bench = Bench::new().await;
-    // One drain that goes on: the first claim is from the head, the next ones from the mark.
+    // Keep one scan running. Its first claim starts at the head of the due order, and later ones start at the mark.
     bench.run("insert into pgwake.jobs (job_type, run_at) select 'old', now() - interval '1 minute' from generate_series(1, 2)").await;
     let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
     let fallback = Duration::from_secs(15);
@@ -124,7 +124,7 @@ async fn a_drain_finds_late_commits_by_their_wakeups_and_the_fallback_scan_finds
     bench.until_counter("found_startup", 2).await;
     bench.enqueue(20).await;
     wait_until("the first of them is at work", DEADLINE, async || (effects.len() == 3).then_some(())).await;
-    // Committed now, due an hour before the job that was claimed.
+    // This job is committed now, but was due an hour before the job that was just claimed.
     bench.run("select pgwake.enqueue('late', run_at => now() - interval '1 hour')").await;
     gate.add_permits(21);
     bench.until_done(23).await;
@@ -138,18 +138,18 @@ async fn a_drain_finds_late_commits_by_their_wakeups_and_the_fallback_scan_finds
 }
 
 #[tokio::test]
-async fn a_job_without_a_wake_up_is_found_behind_an_old_snapshot_while_others_keep_arriving() {
+async fn a_job_without_a_wake_up_is_found_under_load_behind_an_old_snapshot() {
     let bench = Bench::new().await;
     let old = bench.db.connect().await;
     old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();
-    // The old snapshot keeps their index entries, so the worker only looks at the head of the due order if it must.
+    // The old snapshot keeps the deleted jobs' index entries, so the worker avoids the head of the due order.
     bench.insert(100_000).await;
     bench.run("delete from pgwake.jobs").await;
     let fallback = Duration::from_secs(1);
     let worker =
         bench.start(config::WorkerSettings { fallback, ..settings() }, Effects::default().handler()).await;
     let done = "select count(*) from pgwake.jobs where job_type = 'quiet' and status = 'done'";
-    // The worker may still look there because of its start, which finds the first one.
+    // The startup scan may find the first job, so repeat a few times.
     for n in 1..=3 {
         bench
             .run("insert into pgwake.jobs (job_type, run_at) values ('quiet', now() - interval '1 hour')")
@@ -164,11 +164,11 @@ async fn a_job_without_a_wake_up_is_found_behind_an_old_snapshot_while_others_ke
 }
 
 #[tokio::test]
-async fn a_lease_that_expires_behind_an_old_snapshot_is_noticed_without_a_fallback_scan() {
+async fn an_expiry_behind_an_old_snapshot_is_noticed_without_a_fallback_scan() {
     let bench = Bench::new().await;
     let old = bench.db.connect().await;
     old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();
-    // The old snapshot keeps their index entries, so the worker rarely looks for the next lease that expires.
+    // The old snapshot keeps the deleted jobs' index entries, so the worker rarely checks for the next lease expiry.
     bench.insert(100_000).await;
     bench.run("delete from pgwake.jobs").await;
     let worker = bench.start(settings(), Effects::default().handler()).await;
@@ -192,7 +192,7 @@ async fn an_old_snapshot_and_wake_ups_dont_throttle_a_drain() {
     let bench = Bench::new().await;
     let old = bench.db.connect().await;
     old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();
-    // The old snapshot keeps their index entries, so a claim from the head of the due order is slow.
+    // The old snapshot keeps the deleted jobs' index entries, so a claim from the head of the due order is slow.
     bench.run("set statement_timeout = 0").await;
     bench.insert(1_000_000).await;
     bench.run("delete from pgwake.jobs").await;

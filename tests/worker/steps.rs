@@ -1,4 +1,4 @@
-//! Single steps of workers, which they report only while somebody watches.
+//! The individual steps of workers, which they report only while someone is watching.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use pgwake::model::{Event, Moments, ScanReason, Sink, Step, Who};
 use pgwake::sampler;
 use tokio::sync::watch;
 
-/// What a dashboard would get.
+/// Collects the steps that a dashboard would receive.
 struct Watcher {
     on: watch::Sender<bool>,
     seen: Arc<Mutex<Vec<Moments>>>,
@@ -59,7 +59,7 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     two.until("its first scan", |e| matches!(e, pgwake::model::WorkerEvent::Drained { .. })).await;
     let watcher = Watcher::start(&bench);
     bench.enqueue(1).await;
-    // One of them gets the job. The other one looks, too, and finds nothing.
+    // One worker gets the job. The other one scans too and finds nothing.
     let of_both = async |what: &str, which: &dyn Fn(&Step) -> bool| {
         wait_until(what, DEADLINE, async || {
             ["w", "v"].into_iter().find(|name| watcher.steps(name).iter().any(|(_, s)| which(s)))
@@ -92,7 +92,7 @@ async fn workers_write_their_steps_only_while_somebody_watches() {
     let bench = Bench::new().await;
     let worker = bench.start(settings(), Effects::default().handler()).await;
     let written = "select count(*) from pgwake.workers where moments_at is not null";
-    // Some heartbeats after the job, nothing is written.
+    // Without a watcher, no steps are written, even several heartbeats after the job.
     bench.enqueue(1).await;
     bench.until_done(1).await;
     let beat = "select (extract(epoch from max(seen_at)) * 1000)::bigint from pgwake.workers";
@@ -105,7 +105,7 @@ async fn workers_write_their_steps_only_while_somebody_watches() {
     };
     beats(3).await;
     assert_eq!(bench.number(written).await, 0);
-    // Who comes later still sees what happened before.
+    // A watcher that starts later still sees the earlier steps.
     let watcher = Watcher::start(&bench);
     watcher.until("w", "the job from before", |s| matches!(s, Step::Finished { .. })).await;
     watcher.on.send_replace(false);

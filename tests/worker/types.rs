@@ -11,7 +11,7 @@ use pgwake::queue::{ClaimRequest, Job, JobFilter};
 use pgwake::worker::{Handler, HandlerError, Setup};
 
 #[tokio::test]
-async fn work_of_some_types_leaves_all_other_jobs_untouched() {
+async fn a_worker_limited_to_some_types_leaves_other_jobs_untouched() {
     let bench = Bench::new().await;
     bench.run("insert into pgwake.scratch values ('\"pgwake\".\"jobs\"')").await;
     bench
@@ -64,7 +64,7 @@ async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
 }
 
 #[tokio::test]
-async fn a_type_that_the_handler_doesnt_know_goes_to_another_worker_without_an_attempt() {
+async fn an_unknown_type_goes_to_another_worker_without_using_an_attempt() {
     let bench = Bench::new().await;
     bench
         .run("insert into pgwake.jobs (job_type) select t from unnest('{new,old}'::text[]) t, generate_series(1, 30)")
@@ -101,7 +101,7 @@ async fn a_type_that_the_handler_doesnt_know_goes_to_another_worker_without_an_a
 }
 
 #[tokio::test]
-async fn a_command_says_by_exit_status_76_that_it_doesnt_know_the_type() {
+async fn exit_76_leaves_a_job_of_unknown_type_to_other_workers() {
     let bench = Bench::new().await;
     bench.run("insert into pgwake.jobs (job_type) values ('new'), ('old')").await;
     let script = r#"test "$PGWAKE_JOB_TYPE" = old || exit 76"#;
@@ -128,7 +128,7 @@ impl Handler for Mail {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_reports_its_types_where_the_schema_has_a_place_for_them() {
+async fn a_worker_reports_its_types_if_the_schema_has_the_column() {
     let bench = Bench::new().await;
     for (change, expected) in [("select 1", &["mail"][..]), ("alter table pgwake.workers drop types", &[])]
     {
@@ -158,13 +158,13 @@ async fn a_running_worker_leaves_paused_jobs_alone_until_they_are_resumed() {
     bench.until_done(1).await;
     assert_eq!(bench.number("select count(*) from pgwake.jobs where attempts > 0").await, 1);
     bench.run("delete from pgwake.pauses").await;
-    // no wake-up says so
+    // Deleting the pause sends no wake-up, so the worker has to notice by itself.
     bench.until_done(3).await;
 
     bench.run(&pause("")).await;
     let reported = "select count(*) from pgwake.workers, pgwake.pauses where seen_at > paused_at";
     for _ in 0..2 {
-        // it reads the pauses after its report
+        // The worker reads the pauses after each report, so wait for two reports.
         bench.until(1, "a report", reported).await;
         bench.run("update pgwake.pauses set paused_at = clock_timestamp()").await;
     }

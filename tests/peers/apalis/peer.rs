@@ -1,4 +1,4 @@
-//! Apalis: the migrations, client, workers and figures (`Metrics`) of apalis-postgres.
+//! Driver for Apalis. It uses the migrations, client, workers and figures (`Metrics`) of apalis-postgres.
 
 #[path = "../peer_kit.rs"]
 mod peer_kit;
@@ -23,7 +23,7 @@ fn queue(pool: &PgPool, name: &str) -> PostgresStorage<u32> {
     PostgresStorage::new(pool).with_config(Config::default().queue(name).batch_size(2))
 }
 
-/// Waits for something while a worker for each of the two queues runs.
+/// Runs a worker for each of the two queues until `awaited` completes.
 async fn working<T>(pool: &PgPool, awaited: impl Future<Output = T>) -> T {
     let name = format!("peer-{}", std::process::id());
     let sends = WorkerBuilder::new(format!("{name}-send"))
@@ -42,7 +42,7 @@ async fn number(pool: &PgPool, sql: &'static str) -> Option<i64> {
     sqlx::query_scalar(sql).fetch_one(pool).await.expect("a number")
 }
 
-/// What its own figures say of a queue.
+/// Reads Apalis's own figures for a queue. The returned function looks one up by its title.
 async fn figures(pool: &PgPool, name: &str) -> Result<impl Fn(&str) -> i64 + use<>, BoxDynError> {
     let all = queue(pool, name).fetch_by_queue().await?;
     Ok(move |title: &str| {

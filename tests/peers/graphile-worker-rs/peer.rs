@@ -1,5 +1,5 @@
-//! graphile_worker, the port of Graphile Worker to Rust: its migrations, client and worker, in the same tables. Counts are exact
-//! ones of its view of jobs.
+//! Driver for graphile_worker, the Rust port of Graphile Worker, which uses the same tables. The driver uses its
+//! migrations, client and worker, and counts the rows of its `jobs` view.
 
 #[path = "../peer_kit.rs"]
 mod peer_kit;
@@ -41,7 +41,7 @@ async fn worker(pool: &PgPool) -> Result<Worker, Trouble> {
     Ok(options.define_job::<Send>().define_job::<Break>().listen_os_shutdown_signals(false).init().await?)
 }
 
-/// Waits for something while a worker runs.
+/// Runs a worker until `awaited` completes.
 async fn working<T>(pool: &PgPool, awaited: impl Future<Output = T>) -> Result<T, Trouble> {
     let worker = worker(pool).await?;
     tokio::select! {
@@ -78,7 +78,7 @@ impl Peer for Graphile {
         for _ in 0..3 {
             client.add_job(Break {}, JobSpec { max_attempts: Some(1), ..JobSpec::default() }).await?;
         }
-        // what was done is deleted
+        // Jobs that succeed are deleted.
         let over = "attempts >= max_attempts and locked_at is null";
         let ended = until("the jobs have ended", || async {
             let left = (number(&self.0, "true").await, number(&self.0, over).await);

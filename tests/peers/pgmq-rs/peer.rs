@@ -1,5 +1,6 @@
-//! pgmq from Rust: the SQL that its client brings, without the extension; that client, and its counts (metrics). It has no worker:
-//! a reader here reads, handles, and deletes. There is no failed state: nothing is made to fail.
+//! Driver for pgmq's Rust client. It installs the client's embedded SQL instead of the extension, and takes counts from
+//! `metrics`. pgmq has no worker, so the driver reads, handles and deletes messages itself. pgmq has no failed state
+//! either, so no message fails.
 
 #[path = "../peer_kit.rs"]
 mod peer_kit;
@@ -24,7 +25,7 @@ impl Pgmq {
         sqlx::query_scalar(&sql).fetch_one(&self.pool).await.expect("a number")
     }
 
-    /// Reads one message after the other, handles and deletes it, until none of this kind is left.
+    /// Reads, handles and deletes messages one at a time, until none matches `condition`.
     async fn handle(&self, condition: &str) -> Answer {
         let end = Instant::now() + Duration::from_secs(30);
         while self.number(condition).await > 0 {
@@ -74,7 +75,7 @@ impl Peer for Pgmq {
 
     async fn counts(&self) -> Answer {
         let now = self.client.metrics(QUEUE).await?;
-        // its own counts do not tell those that were read from those that were put off
+        // pgmq's counts don't distinguish messages that are being handled from delayed ones.
         let read = self.number("vt > now() and read_ct > 0").await;
         Ok(json!({
             "ready": now.queue_visible_length,

@@ -1,5 +1,5 @@
-//! sqlxmq: the migrations that its package brings, its client and runner. Its table tells neither held nor failed messages from
-//! others that wait: of its own words only what is ready can be counted.
+//! Driver for sqlxmq, using its packaged migrations, client and runner. Its table doesn't distinguish running or failed
+//! messages from scheduled ones, so only ready messages can be counted.
 
 #[path = "../peer_kit.rs"]
 mod peer_kit;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use sqlx::PgPool;
 use sqlxmq::{CurrentJob, JobBuilder, JobRunnerHandle, JobRunnerOptions};
 
-/// What is held comes back so much later, and not while this is looked at.
+/// Long enough that a running message doesn't become due again during the test.
 const BACKOFF: Duration = Duration::from_secs(3600);
 
 async fn spawn(pool: &PgPool, name: &str, count: usize, delay: Duration, retries: u32) -> Answer {
@@ -53,7 +53,7 @@ async fn number(pool: &PgPool, condition: &str) -> i64 {
 struct Sqlxmq(PgPool);
 
 impl Peer for Sqlxmq {
-    /// An application copies its migrations from the package.
+    /// Runs the migration files from sqlxmq's package. A real application would copy them.
     async fn migrate(&self) -> Answer {
         let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
         let said = Command::new("cargo")

@@ -1,4 +1,4 @@
-//! Underway: its migrations, queues and workers. It has no figures of its own: counts are exact ones of its table.
+//! Driver for Underway, using its migrations, queues and workers. It has no figures, so the driver counts its rows.
 
 #[path = "../peer_kit.rs"]
 mod peer_kit;
@@ -14,11 +14,11 @@ use underway::{Queue, Task, ToTaskResult, Worker};
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Input {
-    /// Unlike any other: a handler is not told which task it runs.
+    /// A unique number to find the task by, because Underway doesn't pass the task's id to the handler.
     n: i64,
 }
 
-/// What it leases, by the names that its table has for them.
+/// SQL for a task's id as pgwake shows it: the queue's name, a slash, and the id.
 const ID: &str = "task_queue_name || '/' || id";
 
 struct Send(PgPool);
@@ -50,9 +50,9 @@ async fn queue<T: Task>(pool: &PgPool, name: &str) -> Result<Arc<Queue<T>>, unde
     Ok(Arc::new(Queue::builder().name(name).pool(pool.clone()).build().await?))
 }
 
-/// Waits for something while a worker for each of the two queues runs.
+/// Runs workers for both queues until `awaited` completes.
 async fn working<T>(pool: &PgPool, awaited: impl Future<Output = T>) -> Result<T, underway::queue::Error> {
-    // a worker begins its second task when it is told of it or a minute later: two of them take two at once
+    // A worker starts its second task only after a wake-up or a minute, so it takes two workers to run two at once.
     let sends = Worker::new(queue::<Send>(pool, "send").await?, Send(pool.clone()));
     let others = Worker::new(queue::<Send>(pool, "send").await?, Send(pool.clone()));
     let breaks = Worker::new(queue::<Break>(pool, "break").await?, Break);
@@ -74,7 +74,7 @@ struct Underway(PgPool);
 impl Peer for Underway {
     async fn migrate(&self) -> Answer {
         let pool = &self.0;
-        // its first migration is made like the application's own list of migrations
+        // Underway's first migration copies the structure of the application's migrations table, so that must exist.
         sqlx::raw_sql(
             "create table if not exists _sqlx_migrations (version bigint primary key, description text not null, \
              installed_on timestamptz not null default now(), success boolean not null, checksum bytea not null, \

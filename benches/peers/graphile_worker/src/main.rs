@@ -1,5 +1,5 @@
-//! `fill N` adds N jobs; `drain [KEY=VALUE…]` runs one worker until SIGTERM and says how many it handled.
-//! The database is named by the PG* environment variables.
+//! `fill N` adds N jobs. `drain [KEY=VALUE…]` runs one worker until SIGTERM and prints how many jobs it handled.
+//! The PG* environment variables select the database.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ async fn main() -> Outcome {
     }
 }
 
-/// An address without parts: the driver takes them from the environment.
+/// The URL is empty, so the driver takes the connection settings from the environment.
 fn options() -> WorkerOptions {
     WorkerOptions::default().database_url("postgres://").define_job::<Noop>()
 }
