@@ -22,12 +22,12 @@ const KEYS: [(&str, &str, Wanted); 15] = [
     ("w", "a letter of the filter", |t| t.contains("/w")),
     ("\x1b", "no filter", |t| !t.contains("Enter keep")),
     ("7", "the events", |t| t.contains("newest first")),
-    ("6", "the wake-ups", |t| t.contains("How jobs were found")),
+    ("6", "the wake-ups", |t| t.contains("One job, step by step")),
     ("5", "the sessions", |t| t.contains("╭ Sessions")),
     ("4", "the workers", |t| t.contains("╭ Workers")),
     ("?", "the help", |t| t.contains("Keys on the")),
     ("\x1b", "no help", |t| !t.contains("Keys on the")),
-    ("2", "the backlog", |t| t.contains("Backlog by type")),
+    ("2", "the backlog", |t| t.contains("Jobs by type")),
     ("1", "the overview", |t| t.contains("Waiting jobs")),
 ];
 
@@ -79,7 +79,7 @@ pub async fn all(conninfo: &str, db: &tokio_postgres::Client) {
     let pids = backends(db).await;
     // Freeze all of the dashboard's backends, so that running and new queries hang.
     signal("-STOP", &pids);
-    run.wait("old numbers", |t| t.contains("stale") || t.contains("old"));
+    run.wait("old numbers", |t| t.contains("stale"));
     say("while every query hangs", press_all(&mut run));
     signal("-CONT", &pids);
     db.batch_execute("truncate pgwake.jobs").await.unwrap();

@@ -77,7 +77,7 @@ fn first_frame(conninfo: &str) {
         .map(|_| {
             let began = Instant::now();
             let running = Running::start(&[conninfo]);
-            running.wait("a live frame", |t| t.contains("nothing due"));
+            running.wait("a live frame", |t| t.contains("✔ healthy"));
             began.elapsed()
         })
         .collect();

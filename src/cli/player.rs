@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn pausing_at_the_end_begins_anew_and_speeds_have_limits() {
+    fn play_restarts_at_the_end_and_speeds_have_limits() {
         let (mut player, mut app) = player(11);
         player.control(&Intent::Play(Play::End)).unwrap();
         player.control(&Intent::Play(Play::PauseOrGoOn)).unwrap();

@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_not_be_read_is_unknown_and_a_kept_value_is_not_taken_for_now() {
+    fn an_unread_figure_is_unknown_even_if_it_has_an_old_value() {
         let mut s = calm("jobs");
         s.vitals.oldest_ready =
             Reading::unknown(Trouble::TimedOut).or_last(&Reading::exact(Some(1.0), DateTime::UNIX_EPOCH));

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_range_is_refused_in_one_line() {
+    fn an_invalid_range_is_refused_in_one_line() {
         for text in ["", "x", "1:x", "20:10", "nan", "inf", "@", "1:2:3", "10 "] {
             let why = Range::parse(text).unwrap_err();
             assert!(!why.contains('\n'), "{text}");
@@ -95,7 +95,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_printed_reads_the_same(a in -1e6..1e6f64, b in 0.0..1e6f64, inside: bool) {
+        fn a_printed_range_parses_to_the_same_range(a in -1e6..1e6f64, b in 0.0..1e6f64, inside: bool) {
             let range = Range { start: a, end: a + b, inside };
             prop_assert_eq!(Range::parse(&range.to_string()).unwrap(), range);
         }

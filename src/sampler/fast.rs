@@ -527,7 +527,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_keeps_most_dead_rows_is_named_whatever_it_is() {
+    fn the_oldest_blocker_is_named_regardless_of_its_kind() {
         let blocker = |kind, name: &str, xids, seconds| VacuumBlocker {
             kind,
             name: name.to_owned(),

@@ -301,8 +301,6 @@ async fn checks_that_need_the_primary_are_unknown_on_a_standby() {
         assert_eq!(report.trouble(check, "")["standing"], "unknown");
     }
     assert_eq!(report.code, 0, "{:#?}", report.troubles());
-    let admin = connect(db.conninfo()).await;
-    drop(admin);
     pair.primary.stop_only(Halt::Fast).unwrap();
 }
 

@@ -291,7 +291,7 @@ async fn a_flood_of_unread_notifications_is_counted_but_not_buffered() {
     listening.told.until("the last", |t| (heard(t, "other") == 1).then_some(())).await;
     assert_eq!(heard(&listening.told, "work"), 100_000, "every one is read and counted");
     assert!(unread.len() <= 64, "{} are kept", unread.len());
-    assert!(unread.recv().await.is_ok() || unread.recv().await.is_ok(), "a lag is told once");
+    assert!(unread.recv().await.is_ok() || unread.recv().await.is_ok(), "a slow reader can continue");
     assert_eq!(listening.told.listens().len(), 1, "still the first session");
 }
 

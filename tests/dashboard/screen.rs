@@ -200,7 +200,7 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     screen.wait_for("● listening");
     server.stop_only(Halt::Fast).unwrap();
     screen.wait("the loss", |t| t.contains("disconnected") || t.contains("lost") || t.contains("57P01"));
-    let text = screen.wait("old numbers are dated", |t| t.contains("old") || t.contains("ago"));
+    let text = screen.wait("old numbers are marked", |t| t.contains("numbers are stale"));
     assert!(!text.contains("● listening"), "no false light:\n{text}");
     server.start_again().unwrap();
     screen.wait_for("● listening");

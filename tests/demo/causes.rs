@@ -250,9 +250,10 @@ async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
 async fn the_notification_queue_is_full() {
     let (demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
-    if client.batch_execute("alter system set max_notify_queue_pages = 64").await.is_err() {
+    if number(&client, "select current_setting('server_version_num')").await < 170_000 {
         return;
     }
+    sql(&client, "alter system set max_notify_queue_pages = 64").await;
     demo.inject(Fault::RestartFast).await.unwrap();
     queue = Watched::start(&queue.conninfo).await;
     queue.wait_for("healthy", DEADLINE).await;

@@ -270,22 +270,14 @@ fn from(from: Mark, lease: Duration) -> ClaimRequest {
 }
 
 #[tokio::test]
-async fn a_claim_from_a_mark_finds_jobs_due_at_or_after_it() {
+async fn a_claim_from_a_mark_skips_jobs_that_were_due_before_it() {
     for (_db, session, queue) in every_builtin().await {
         fill(&session, &queue, 2).await;
-        let last = queue.claim_with(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().last_due;
-        let after = last.earlier_by(Duration::from_secs(2)).max(last.earlier_by(Duration::from_secs(0)));
-        assert_eq!(
-            queue.claim_with(&session, &from(after, LONG)).await.unwrap().jobs.len(),
-            1,
-            "{}",
-            queue.name()
-        );
-        fill(&session, &queue, 1).await;
-        let beyond = last
-            .earlier_by(Duration::ZERO)
-            .max(queue.claim_with(&session, &ClaimRequest::new("w", 5, LONG)).await.unwrap().last_due);
-        assert_eq!(queue.claim_with(&session, &from(beyond, OVER)).await.unwrap().jobs.len(), 0);
+        let first = queue.claim_with(&session, &ClaimRequest::new("w", 1, LONG)).await.unwrap().last_due;
+        for (mark, jobs) in [(Mark(first.0 + 60.0), 0), (first, 1)] {
+            let claim = queue.claim_with(&session, &from(mark, LONG)).await.unwrap();
+            assert_eq!(claim.jobs.len(), jobs, "{}", queue.name());
+        }
     }
 }
 

@@ -123,7 +123,7 @@ async fn the_page_is_well_formed_prometheus_text() {
     assert_eq!(helped, typed);
     assert!(series.len() > 60, "{}", ran.out);
     for f in FAMILIES {
-        assert!(f.help.ends_with('.') || f.help.ends_with("ALERT."), "{}", f.name);
+        assert!(f.help.ends_with('.'), "{}", f.name);
         assert!(
             f.kind() == "gauge" || f.help.contains("since") || f.help.contains("reached"),
             "{}",

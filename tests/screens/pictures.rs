@@ -267,8 +267,8 @@ fn dialogs() {
         picture("dialog_palette", &busy(), ":rel", size, &dark());
     }
     for size in SIZES {
-        picture("dialog_alerts", &stuck(), "a", size, &dark());
-        picture("dialog_runbook", &stuck(), "a\n", size, &dark());
+        picture("dialog_alerts", &stuck(), "!", size, &dark());
+        picture("dialog_runbook", &stuck(), "!\n", size, &dark());
     }
     picture("dialog_palette_nothing", &busy(), ":zzzz", (60, 18), &dark());
     let mut demo = setup();

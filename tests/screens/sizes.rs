@@ -60,9 +60,10 @@ fn apps() -> &'static [App] {
                 "4sS",
                 "6/x\n",
                 "a",
-                "ajjjjjjjjjjjjjjjjj",
-                "a\njjjjjjjjjjjjjjjjjjjj",
-                "aj\n",
+                "!",
+                "!jjjjjjjjjjjjjjjjj",
+                "!\njjjjjjjjjjjjjjjjjjjj",
+                "!j\n",
             ] {
                 let mut app = state.clone();
                 for c in keys.chars() {
@@ -95,20 +96,20 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 192, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_size_panics(width in 0u16..500, height in 0u16..200, which in 0usize..300, ascii: bool) {
+    fn no_size_panics(width in 0u16..500, height in 0u16..200, which in 0..apps().len(), ascii: bool) {
         let theme = Theme::load("dark").unwrap().with_ascii(ascii);
-        render(&apps()[which % apps().len()], &theme, width, height);
+        render(&apps()[which], &theme, width, height);
     }
 
     #[test]
-    fn no_small_size_panics(width in 0u16..70, height in 0u16..24, which in 0usize..300) {
-        render(&apps()[which % apps().len()], &Theme::load("light").unwrap(), width, height);
+    fn no_small_size_panics(width in 0u16..70, height in 0u16..24, which in 0..apps().len()) {
+        render(&apps()[which], &Theme::load("light").unwrap(), width, height);
     }
 
     #[test]
-    fn in_ascii_every_cell_is_ascii(width in 60u16..200, height in 18u16..60, which in 0usize..300) {
+    fn in_ascii_every_cell_is_ascii(width in 60u16..200, height in 18u16..60, which in 0..apps().len()) {
         let theme = Theme::load("dark").unwrap().with_ascii(true);
-        let terminal = render(&apps()[which % apps().len()], &theme, width, height);
+        let terminal = render(&apps()[which], &theme, width, height);
         for cell in terminal.backend().buffer().content() {
             prop_assert!(cell.symbol().is_ascii(), "{:?}", cell.symbol());
         }

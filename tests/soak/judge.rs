@@ -188,7 +188,11 @@ fn screen(found: &Findings<'_>, report: &mut Report) {
         "at most {:?} behind, bound {BEHIND:?}; {} looks without a clock",
         heads.behind, heads.blind
     );
-    report.verdict("the clock of the head line went on", what, heads.behind <= BEHIND);
+    report.verdict(
+        "the clock of the head line went on",
+        what,
+        heads.behind <= BEHIND && heads.blind < heads.looks,
+    );
     let (what, held) = match &found.last_heads {
         Ok(text) => (text, true),
         Err(text) => (text, false),

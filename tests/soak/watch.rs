@@ -70,7 +70,7 @@ pub struct Heads {
     pub behind: Duration,
     /// How often the header showed no clock.
     pub blind: u32,
-    looks: u32,
+    pub looks: u32,
     lost_since: Option<Instant>,
     /// The longest time that the dashboard was without a session or its listener.
     pub longest_lost: Duration,

@@ -25,6 +25,7 @@ async fn queue_of(db: &Db, owner: &str) {
 async fn look(db: &Db, reader: &str, findings: &mut Findings) -> i32 {
     let log = Log::now().await;
     let ran = run_on(&as_role(db, reader), &READING[0], &[]);
+    assert!(!ran.err.contains("cannot connect"), "{reader} never reached the traps: {ran:?}");
     findings.note(&format!("status as {reader}"), &log, db).await;
     ran.code
 }

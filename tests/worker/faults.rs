@@ -256,7 +256,7 @@ async fn draining_a_thousand_jobs_sends_no_notification() {
     assert!(sent.is_empty(), "{sent:?}");
     // Results are recorded in batches, not one by one.
     let records = log.matches("finished_at = now()").count();
-    assert!(records <= 200, "{records} statements for 1000 jobs");
+    assert!((1..=200).contains(&records), "{records} statements for 1000 jobs");
 }
 
 #[tokio::test]

@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_something_says_why_it_cannot_be_done_now() {
+    fn an_unavailable_action_shows_the_reason() {
         // not connected
         let p = palette();
         let refused: Vec<_> = p.entries.iter().filter(|e| e.refusal.is_some()).map(|e| &*e.name).collect();
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cursor_goes_round_and_the_field_is_bounded() {
+    fn the_cursor_wraps_around_and_the_input_is_bounded() {
         let mut p = palette();
         p.key(Key::Up);
         assert_eq!(p.at(), p.entries.len() - 1);

@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_unknown_stays_last_in_both_directions() {
+    fn unknown_values_sort_last_in_both_directions() {
         let mut t = Table { sort: Some(1), reverse: true, ..Table::default() };
         assert_eq!(visible_rows(&mut t), ["10", "b", "9", "a"]);
     }

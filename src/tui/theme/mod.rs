@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_theme_is_named() {
+    fn an_error_in_a_theme_names_the_problem() {
         let add = |text: &str| Themes::built_in().add(text).unwrap_err().to_string();
         let e = Theme::load("solarised").unwrap_err().to_string();
         assert!(e.contains("solarised") && e.contains("dark, light"), "{e}");
