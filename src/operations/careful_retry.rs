@@ -74,10 +74,10 @@ impl Progress {
         stopper: &Stopper,
         sink: &dyn Sink,
     ) -> Result<(), Error> {
+        let retriable = queue.outcomes(session, batch).await?.failed;
         let tally = change_all(session, queue, change, batch, stopper, sink).await;
-        let skipped = tally.handled.saturating_sub(tally.done);
         self.tried += tally.handled;
-        self.skipped += skipped;
+        self.skipped += tally.handled.saturating_sub(tally.done);
         self.waiting = tally.done;
         if let Some(e) = tally.trouble {
             return Err(e);
@@ -86,8 +86,8 @@ impl Progress {
         let (mut last, mut last_change) = (String::new(), Instant::now());
         while self.waiting > 0 || last.is_empty() {
             let ends = queue.outcomes(session, batch).await?;
-            // Skipped jobs are still in the failed state, but they didn't fail again.
-            self.failed = failed + ends.failed.saturating_sub(skipped);
+            // Jobs that were skipped and stayed in the failed state didn't fail again.
+            self.failed = failed + ends.failed.saturating_sub(retriable.saturating_sub(tally.done));
             self.waiting = ends.waiting;
             self.succeeded = succeeded + tally.done.saturating_sub(self.failed - failed + self.waiting);
             let text = self.text();

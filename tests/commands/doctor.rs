@@ -5,7 +5,7 @@ use crate::program;
 use crate::support;
 use crate::support::queue::{migrated, run as sql};
 use crate::support::standby::pair;
-use crate::support::{DEADLINE, connect, database_on, wait_until};
+use crate::support::{DEADLINE, database_on, wait_until};
 use pgwake::demo::Halt;
 
 #[tokio::test]

@@ -116,3 +116,18 @@ async fn a_search_that_stops_at_its_limit_doesnt_say_that_nothing_matches() {
         run(&["job", "retry", "--error", "SMTP", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
     assert!(ran.code == 1 && ran.err.contains("the others weren't searched"), "{ran:?}");
 }
+
+#[tokio::test]
+async fn jobs_deleted_during_a_careful_retry_dont_hide_those_that_fail_again() {
+    let db = scene().await;
+    let screen = retry(&db);
+    screen.wait_for("5 of 42 jobs retried, 5 not ended yet");
+    sql(
+        &db.connect().await,
+        "delete from pgwake.jobs where status = 'failed'
+           and id <> (select min(id) from pgwake.jobs where status = 'failed');
+         update pgwake.jobs set status = 'done', finished_at = now() where status = 'ready'",
+    )
+    .await;
+    work_until(&db, &screen, "failed", "6 of 42 jobs retried, 5 succeeded, 1 failed again").await;
+}
