@@ -128,7 +128,9 @@ impl EmbeddedWorker {
 
     /// Stops the worker gracefully. Returns whether one was running.
     async fn stop(&self) -> bool {
-        let Some(old) = self.running.lock().await.take() else { return false };
+        // Keep the lock, so that a second caller also waits until the worker has stopped.
+        let mut running = self.running.lock().await;
+        let Some(old) = running.take() else { return false };
         let was_running = !old.task.is_finished();
         old.stop.stop();
         let _ = old.task.await;

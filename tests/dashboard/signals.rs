@@ -123,6 +123,30 @@ async fn closing_the_dashboard_ends_its_commands_and_releases_their_jobs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
+    let scene = Scene::new("stopping").await;
+    scene.add(1).await;
+    let script = scene.folder.join("tidy.sh");
+    let config = format!("[worker]\ncommand = [\"sh\", \"{}\"]\n", script.display());
+    fs::write(scene.folder.join("config.toml"), config).unwrap();
+    let mut screen = scene.shell("\"$PGWAKE\" \"$CONN\" --config $D/config.toml; echo STOPPED; read x; fg");
+    screen.wait_for("● listening");
+    screen.press("w");
+    screen.wait_for("Start a worker");
+    screen.press("\r");
+    scene.file("began", 1).await;
+    screen.wait_for("stop worker");
+    screen.press("w\u{1a}");
+    screen.wait_for("STOPPED");
+    let leased = "select count(*) from pgwake.jobs where status = 'running'";
+    assert_eq!(scene.number(leased).await, 0, "a suspended process can't renew its lease");
+    screen.press("\n");
+    screen.wait_for("● listening");
+    screen.press("q");
+    scene.until_left().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_worker_whose_terminal_closes_stops_gracefully() {
     let scene = Scene::new("foreground").await;
     scene.add(1).await;
