@@ -114,7 +114,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: The notification queue will be full in 30m 0s. Then producers can't commit.
-              runbook: pgwake runbook queue-full
+              runbook: pgwake runbook notify-queue-fills
       - eval_time: 20m
         alertname: PgwakeSnapshotHeld
         exp_alerts:

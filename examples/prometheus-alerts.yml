@@ -60,7 +60,7 @@ groups:
           severity: critical
         annotations:
           summary: The notification queue will be full in {{ $value | humanizeDuration }}. Then producers can't commit.
-          runbook: pgwake runbook queue-full
+          runbook: pgwake runbook notify-queue-fills
       - alert: PgwakeSnapshotHeld
         expr: pgwake_oldest_snapshot_transactions > 1e6
         for: 15m

@@ -9,7 +9,9 @@ use clap::Args;
 use futures_util::FutureExt;
 use tokio::sync::{mpsc, watch};
 
-use super::event_loop::{self, Appearance, COMMANDS_END, Pause, PauseRequest, ScreenError, ScreenOptions};
+use super::event_loop::{
+    self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions, SuspendRequest,
+};
 use super::handler::JobHandler;
 use super::intents::{EmbeddedWorker, IntentRunner};
 use super::{
@@ -195,7 +197,7 @@ async fn run_network(
     (sampler, listener): (Sampler, Listener),
     sink: Arc<dyn Sink>,
     intents: mpsc::Receiver<crate::model::Intent>,
-    (leave, pauses): (watch::Receiver<bool>, mpsc::UnboundedReceiver<PauseRequest>),
+    (leave, pauses): (watch::Receiver<bool>, mpsc::UnboundedReceiver<SuspendRequest>),
 ) {
     let setup = network.sampler;
     let operator = Operator::new(

@@ -18,7 +18,7 @@ use crate::diagnosis::Tracker;
 use crate::export;
 use crate::model::{Fault, Guide, Lesson, Moments};
 use crate::sampler::{self, EventBuffer, Sampler};
-use crate::tui::state::{self, steps::Steps};
+use crate::tui::state::{self, timeline::Steps};
 use crate::worker::Practice;
 
 #[derive(Debug, Args)]

@@ -44,11 +44,11 @@ const PAUSE_TIMEOUT: Duration = Duration::from_millis(1800);
 pub(super) const COMMANDS_END: Duration = Duration::from_secs(4);
 
 /// `Some` asks the network thread to pause, and to confirm through the sender once paused. `None` resumes it.
-pub(super) type PauseRequest = Option<oneshot::Sender<()>>;
+pub(super) type SuspendRequest = Option<oneshot::Sender<()>>;
 
 /// Pauses the network thread while the program is suspended. Pausing closes sessions that nobody would read from.
 pub struct Pause {
-    pub(super) requests: mpsc::UnboundedSender<PauseRequest>,
+    pub(super) requests: mpsc::UnboundedSender<SuspendRequest>,
     /// The embedded worker's job commands, which must exit before the program is suspended.
     pub(super) commands: Option<Exec>,
 }

@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
 
-use super::event_loop::PauseRequest;
+use super::event_loop::SuspendRequest;
 use super::handler::JobHandler;
 use crate::demo::Demo;
 use crate::model::{ActionEvent, Ended, Event, Guide, Intent, Preview, Sink, WorkerEvent};
@@ -49,7 +49,7 @@ impl IntentRunner {
     pub(super) async fn run(
         self,
         mut intents: mpsc::Receiver<Intent>,
-        mut pauses: mpsc::UnboundedReceiver<PauseRequest>,
+        mut suspends: mpsc::UnboundedReceiver<SuspendRequest>,
     ) {
         let Self { mut operator, worker, demo, reads, interval, watching, always_watch } = self;
         let stopper = operator.stopper();
@@ -95,7 +95,7 @@ impl IntentRunner {
         let work = async {
             tokio::select! {
                 _ = async { tokio::join!(dispatch, run_actions) } => {}
-                () = worker.follow_pauses(&mut pauses, &stopper) => {}
+                () = worker.follow_suspends(&mut suspends, &stopper) => {}
             }
         };
         // Stop the worker even after a panic (already reported): it still holds leases and runs commands.
@@ -107,9 +107,13 @@ impl IntentRunner {
 impl EmbeddedWorker {
     /// Closes the LISTEN session and stops the worker while the program is suspended: nobody would read the session's
     /// notifications or renew the worker's leases.
-    async fn follow_pauses(&self, pauses: &mut mpsc::UnboundedReceiver<PauseRequest>, stopper: &Stopper) {
+    async fn follow_suspends(
+        &self,
+        suspends: &mut mpsc::UnboundedReceiver<SuspendRequest>,
+        stopper: &Stopper,
+    ) {
         let mut was_running = false;
-        while let Some(request) = pauses.recv().await {
+        while let Some(request) = suspends.recv().await {
             if let Some(begun) = request {
                 stopper.stop();
                 self.listener.pause().await;

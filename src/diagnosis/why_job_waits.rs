@@ -16,7 +16,7 @@ const BLOCKERS: &[&str] = &[
     "no-worker",
     "rows-locked",
     "claims-fail",
-    "workers-paused",
+    "workers-throttled",
     "wake-ups-missing",
 ];
 

@@ -197,14 +197,14 @@ mod tests {
             tracker.alerts("jobs").map(|(a, state)| alert_json(a, state, tracker.facts(&s))).collect();
         let of = |name: &str| all.iter().find(|a| a["name"] == name).unwrap();
         for (name, state) in [
-            ("queue-usage", "pending"),
-            ("queue-full", "ok"),
+            ("notify-queue-grows", "pending"),
+            ("notify-queue-fills", "ok"),
             ("oldest-ready", "firing"),
             ("claim-slow", "unknown"),
         ] {
             assert_eq!(of(name)["state"], state, "{name}");
         }
-        assert_eq!(of("queue-usage")["must_last_seconds"], 600.0);
+        assert_eq!(of("notify-queue-grows")["must_last_seconds"], 600.0);
         assert_eq!(of("oldest-ready")["figure"], "75.0s");
         assert_eq!(of("claim-slow")["reason"], "not read yet");
         assert_eq!(of("claim-slow")["figure"], "—");

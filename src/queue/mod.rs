@@ -3,7 +3,6 @@
 //! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
 //! changed. Times are compared by the server's clock only. Handlers never run inside one of these transactions.
 
-mod backlog;
 mod check_plans;
 mod claim;
 mod claim_index;
@@ -13,6 +12,7 @@ mod evidence;
 mod explain;
 mod faults;
 mod finish;
+mod inspect;
 mod job_actions;
 mod lost_claims;
 mod migrate;
@@ -22,10 +22,10 @@ mod pauses;
 pub mod profile;
 mod prune;
 mod read;
-mod refused;
 mod scratch;
 mod sql;
 mod suggest;
+mod unclaimable;
 mod worker_steps;
 mod workers;
 
@@ -105,7 +105,7 @@ struct Inner {
     /// The sequence behind the id column.
     sequence: Option<String>,
     missing: MissingFigures,
-    refused: refused::Refused,
+    refused: unclaimable::Refused,
 }
 
 pub fn channels(queues: &[Queue]) -> Vec<String> {

@@ -180,7 +180,7 @@ async fn status_is_one_json_object_with_an_entry_per_queue_and_no_escape_byte() 
     assert_eq!((&no_worker["state"], &no_worker["figure"]), (&"pending".into(), &"1 due".into()));
     assert_eq!(no_worker["must_last_seconds"], 5.0);
     assert!(no_worker["since"].is_string(), "{no_worker}");
-    assert_eq!(alert("queue-full")["state"], "ok");
+    assert_eq!(alert("notify-queue-fills")["state"], "ok");
     let text = run(&["status", db.conninfo()], &[], "");
     assert!(text.out.contains("oldest ready") && !text.out.contains('\u{1b}'), "{text:?}");
 }

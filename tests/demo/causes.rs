@@ -266,7 +266,7 @@ async fn the_notification_queue_is_full() {
     })
     .await;
     assert_eq!(refusal.code().unwrap().code(), "54000", "{refusal}");
-    queue.names("queue-full", 3 * SECOND, CRITICAL).await;
+    queue.names("notify-queue-fills", 3 * SECOND, CRITICAL).await;
     let pid = format!("pid {}", backend_pid(&listener).await);
     let began = Instant::now();
     // A session that has been idle in its transaction for 5 s may be the listener.

@@ -168,7 +168,7 @@ fn an_alert_that_cannot_be_checked_is_unknown_and_says_why() {
     let shown = text(&app, END as f64, 120, 36);
     let row = shown.lines().find(|l| l.contains("claims return no jobs")).unwrap();
     assert!(row.contains("? claims") && row.contains("unknown  — no privilege"), "{row}");
-    for c in ":runbook claim success".chars() {
+    for c in ":runbook claims empty".chars() {
         press(&mut app, if c == ':' { Key::Esc } else { Key::Char(c) });
         if c == ':' {
             press(&mut app, Key::Char(':'));

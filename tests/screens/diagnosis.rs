@@ -170,8 +170,8 @@ fn refused_claims_are_not_blamed_on_other_sessions() {
         })
     };
     expect(&with(0.8, 8.0), "claims-fail", Level::Critical, "the server refuses 80.0% of the claims");
-    expect(&with(0.1, 8.0), "claim-success", Level::Warn, "only 20.0% of the claims got jobs");
-    assert_ne!(diagnose(&with(0.1, 2.0)).name, "claim-success", "a backlog that drains after a repair");
+    expect(&with(0.1, 8.0), "claims-empty", Level::Warn, "only 20.0% of the claims got jobs");
+    assert_ne!(diagnose(&with(0.1, 2.0)).name, "claims-empty", "a backlog that drains after a repair");
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn workers_that_all_wait_for_their_next_period_are_paused() {
             s.workers = Reading::exact(rows, s.taken_at);
         })
     };
-    expect(&with(BudgetState::Waiting), "workers-paused", Level::Warn, "next period");
+    expect(&with(BudgetState::Waiting), "workers-throttled", Level::Warn, "next period");
     assert_eq!(diagnose(&with(BudgetState::Open)).name, "healthy");
 }
 
@@ -316,7 +316,7 @@ fn a_read_only_server_and_a_full_notification_queue_have_their_own_headline() {
     });
     expect(&read_only, "read-only", Level::Critical, "accepts no writes");
     let full = after(|_, s| s.vitals.queue_usage = Reading::exact(1.0, s.taken_at));
-    expect(&full, "queue-full", Level::Critical, "producers can't commit");
+    expect(&full, "notify-queue-fills", Level::Critical, "producers can't commit");
 }
 
 #[test]

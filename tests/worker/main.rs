@@ -13,11 +13,11 @@ use tokio::sync::Mutex;
 
 mod basics;
 mod commands;
-mod ends;
 mod far_away;
 mod faults;
 mod leases;
 mod locks;
+mod results;
 mod slow_links;
 mod speed;
 mod steps;

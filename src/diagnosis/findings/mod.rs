@@ -21,9 +21,9 @@ findings! {
     no_worker
     rows_locked
     claims_fail
-    queue_full
+    notify_queue_fills
     notify_lock
-    workers_paused
+    workers_throttled
     worker_stuck
     wake_ups_missing
     worker_gone
@@ -31,21 +31,21 @@ findings! {
     type_waits
     nothing_finishes
     oldest_ready
-    claim_success
+    claims_empty
     old_snapshot
     claim_slow
     listener_transaction
     listener_not_reading
-    queue_usage
-    recovery
+    notify_queue_grows
+    reconnect_slow
 }
 
 /// Findings about the server. With several queues, they are reported once.
 const SERVER_WIDE: &[&str] = &[
     "numbers-stale",
     "read-only",
-    "queue-full",
-    "queue-usage",
+    "notify-queue-fills",
+    "notify-queue-grows",
     "notify-lock",
     "listener-transaction",
     "listener-not-reading",
@@ -123,26 +123,26 @@ mod tests {
             ("oldest-ready", 60.1, Verdict::Bad),
             ("oldest-ready", 60.0, Verdict::Near),
             ("oldest-ready", 54.0, Verdict::Good),
-            ("recovery", 60.1, Verdict::Bad),
+            ("reconnect-slow", 60.1, Verdict::Bad),
             ("claim-slow", 101.0, Verdict::Bad),
             ("claim-slow", 100.0, Verdict::Near),
-            ("claim-success", 0.899, Verdict::Bad),
-            ("claim-success", 0.9, Verdict::Near),
-            ("claim-success", 0.92, Verdict::Good),
+            ("claims-empty", 0.899, Verdict::Bad),
+            ("claims-empty", 0.9, Verdict::Near),
+            ("claims-empty", 0.92, Verdict::Good),
             ("wake-ups-missing", 0.51, Verdict::Bad),
             ("wake-ups-missing", 0.5, Verdict::Good),
-            ("queue-usage", 0.10, Verdict::Bad),
-            ("queue-usage", 0.095, Verdict::Near),
-            ("queue-full", 0.30, Verdict::Bad),
-            ("queue-full", 0.10, Verdict::Good),
+            ("notify-queue-grows", 0.10, Verdict::Bad),
+            ("notify-queue-grows", 0.095, Verdict::Near),
+            ("notify-queue-fills", 0.30, Verdict::Bad),
+            ("notify-queue-fills", 0.10, Verdict::Good),
         ] {
             let mut s = calm("jobs");
             let reading = Reading::exact(Some(value), AT);
             match name {
                 "oldest-ready" => s.vitals.oldest_ready = reading,
-                "recovery" => s.vitals.recovery_p95 = reading,
+                "reconnect-slow" => s.vitals.recovery_p95 = reading,
                 "claim-slow" => s.vitals.claim_p99_ms = reading,
-                "claim-success" => {
+                "claims-empty" => {
                     s.vitals.claim_success = reading;
                     s.vitals.oldest_ready = Reading::exact(Some(6.0), AT);
                 }

@@ -8,7 +8,7 @@ use super::job_actions::{group_by_cause, group_by_type, matches_query};
 use super::{ID, NAME, Statements, Types, USUAL_PATH};
 use crate::model::{JobAction, JobState};
 use crate::postgres::raw_text;
-use crate::queue::backlog::{ERROR, PAYLOAD};
+use crate::queue::inspect::{ERROR, PAYLOAD};
 use crate::queue::missing_indexes::{MissingFigures, Part};
 use crate::queue::profile::{Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};

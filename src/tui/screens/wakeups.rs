@@ -9,7 +9,7 @@ use crate::model::{Counters, ScanReason, Step, Who};
 use crate::text::{count, counted, fit, fit_middle, millis, pad_left, rate, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
-use crate::tui::state::steps::{Cell, JOB_EVERY, Line};
+use crate::tui::state::timeline::{Cell, JOB_EVERY, Line};
 use crate::tui::widgets::chart::spark;
 use crate::tui::widgets::reading::empty_list;
 use crate::tui::widgets::rows::{Rows, push_wrapped};

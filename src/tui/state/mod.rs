@@ -24,9 +24,9 @@ pub mod selection;
 pub mod sessions;
 mod setup;
 pub mod start_operation;
-pub mod steps;
 pub mod table;
 mod time;
+pub mod timeline;
 mod update;
 mod world;
 

@@ -193,7 +193,7 @@ pub(super) fn show_queue(app: &mut App, at: usize) {
 /// Replays the last few seconds of the Wake-ups screen in slow motion, or returns to the present.
 pub(super) fn toggle_slow_motion(app: &mut App, now: Now) {
     app.slow = match app.slow {
-        None => Some((now.mono, app.steps_until(now) - super::steps::REPLAYED)),
+        None => Some((now.mono, app.steps_until(now) - super::timeline::REPLAYED)),
         Some(_) => None,
     };
 }

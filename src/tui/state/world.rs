@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 
 use super::events::Log;
 use super::setup::Setup;
-use super::steps::Steps;
+use super::timeline::Steps;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, QueueAlerts};
 use crate::model::{

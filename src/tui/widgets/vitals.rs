@@ -15,9 +15,9 @@ use crate::tui::{Role, Ui};
 /// Names of the figures, and of the findings that judge them.
 const VITALS: [(&str, &[&str]); 4] = [
     ("oldest_ready_job_age", &["oldest-ready"]),
-    ("queue_usage", &["queue-full", "queue-usage"]),
-    ("claim_success_rate", &["claim-success", "claims-fail"]),
-    ("reconnect_recovery_seconds", &["recovery"]),
+    ("queue_usage", &["notify-queue-fills", "notify-queue-grows"]),
+    ("claim_success_rate", &["claims-empty", "claims-fail"]),
+    ("reconnect_recovery_seconds", &["reconnect-slow"]),
 ];
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {

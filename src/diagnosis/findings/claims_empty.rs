@@ -4,7 +4,7 @@ use super::{Facts, Judged, Lasts, Verdict, finding};
 use crate::model::SessionMark;
 use crate::text::{age, percent};
 
-finding!("claim-success", "claims return no jobs", Warn, Lasts::Fact);
+finding!("claims-empty", "claims return no jobs", Warn, Lasts::Fact);
 
 /// A low success rate counts only if jobs have waited this many seconds. The rate covers a minute, so it stays low
 /// after a fix, while the backlog drains.

@@ -3,7 +3,7 @@
 use super::{Facts, Judged, Lasts, finding};
 use crate::text::{age, percent};
 
-finding!("queue-full", "notification queue fills", Critical, Lasts::Value, figure: "queue_usage");
+finding!("notify-queue-fills", "notification queue fills", Critical, Lasts::Value, figure: "queue_usage");
 
 fn judge(facts: Facts<'_>) -> Judged {
     let usage = &facts.sample.vitals.queue_usage;

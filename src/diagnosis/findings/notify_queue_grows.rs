@@ -3,7 +3,7 @@
 use super::{Facts, Judged, Lasts, finding};
 use crate::text::percent;
 
-finding!("queue-usage", "notification queue grows", Warn, Lasts::ValueFor(|facts| facts.limits.queue_usage_for_s), figure: "queue_usage");
+finding!("notify-queue-grows", "notification queue grows", Warn, Lasts::ValueFor(|facts| facts.limits.queue_usage_for_s), figure: "queue_usage");
 
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = Judged::reaches(&facts.sample.vitals.queue_usage, facts.limits.queue_usage_warn, percent);
