@@ -44,8 +44,8 @@ pub(super) struct RunningWorker {
 }
 
 impl IntentRunner {
-    /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Read requests,
-    /// interval and watch changes, pauses and stopping a bulk action don't wait for earlier intents.
+    /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Suspend requests
+    /// and the intents `Jobs`, `Job`, `Pace`, `Watch` and `Stop` don't wait for earlier intents.
     pub(super) async fn run(
         self,
         mut intents: mpsc::Receiver<Intent>,

@@ -95,8 +95,8 @@ fn disconnected(
     answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
 }
 
-/// Lists findings that are bad or still firing. Those that can be judged come first, sorted by level. Within a level,
-/// current problems come before alerts that still fire although their value may have recovered.
+/// Lists findings that are bad or still firing. Higher levels come first, and within a level those that are bad now.
+/// Findings that can't be checked come last.
 pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
     let judged = alerts.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
     let mut found: Vec<_> = judged
@@ -139,7 +139,7 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
         return unknown(format!("ready jobs could not be counted: {why}"));
     };
     if s.evidence.row_security.current() == Some(&true) {
-        return unknown(format!("{text} ready that this role may see: row security may hide others"));
+        return unknown(format!("{text} ready; row security may hide others from this role"));
     }
     let (arrived, done) = (e.series.rate(Curve::Arrived, e.mono), e.series.rate(Curve::Done, e.mono));
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
@@ -168,7 +168,7 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
         let next = match s.next_scheduled.current() {
             Some(Some(seconds)) => format!("next scheduled in {}", age(*seconds)),
             Some(None) if s.counts.scheduled.current().is_some_and(|n| *n > 0) => {
-                "scheduled jobs are put off forever".to_owned()
+                "scheduled jobs will never become due".to_owned()
             }
             Some(None) => "nothing scheduled".to_owned(),
             None => "next unknown".to_owned(),

@@ -1,7 +1,7 @@
-//! A small HTTP/1 server that no client can block.
+//! A small HTTP/1 server that slow clients can't block.
 //!
 //! Request size, request time and the number of connections are limited. At the connection limit, the oldest connection
-//! is closed. That is safe because each connection serves one request, which takes milliseconds.
+//! is closed. This rarely hits a real scrape, because each connection serves one request, which takes milliseconds.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;

@@ -161,7 +161,7 @@ async fn run(
                 (loss, check_for_pooler) = tokio::select! {
                     biased;
                     lost = listen_until_lost(&config, &session, is_read_only, sink.as_ref(), &wakes) => lost,
-                    _ = is_paused.wait_for(|paused| *paused) => (ErrorDetails::new(None, "closed while pgwake is stopped"), false),
+                    _ = is_paused.wait_for(|paused| *paused) => (ErrorDetails::new(None, "closed while pgwake is suspended"), false),
                 };
                 // Close the session first: `Listener::pause` returns as soon as the state changes, and the process is
                 // then suspended.

@@ -1,8 +1,7 @@
 //! Reads the backlog by type, lists of jobs, one job in full, and the table's size.
 //!
-//! Every statement reads a limited number of rows, however large the table is and however rare a type. It picks jobs of a
-//! type from the first rows of a state instead of searching the table. Lists never read payloads. One job's payload is read
-//! only on request, and only its beginning.
+//! Counts and lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a
+//! search or on request, and only the beginning of one is returned.
 
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
@@ -20,7 +19,7 @@ use crate::text::{clean, clean_block};
 const MAX_TYPES: i64 = 500;
 /// Longest part of a payload that is read, in characters.
 pub(super) const PAYLOAD: u32 = 4096;
-/// Longest part of an error that is read, in characters.
+/// Characters of an error that are read: one more than `clean_block` keeps, so that it marks the cut.
 pub(super) const ERROR: u32 = 8193;
 /// A job's release history is looked up in this many of the newest rows of `pgwake.releases`.
 const RELEASES: i64 = 10_000;
@@ -66,7 +65,7 @@ impl Queue {
                         key: r.field(0)?,
                         job_type: r.clean_text(1)?.unwrap_or_default(),
                         named_queue: r.clean_text(5)?,
-                        jobs: u64::try_from(r.field::<i64>(2)?).unwrap_or(0),
+                        jobs: number(r, 2)?.unwrap_or(0),
                         edge: r.field(3)?,
                         times: (state == JobState::Done).then(|| times(r)).transpose()?,
                     })

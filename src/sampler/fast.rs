@@ -97,7 +97,7 @@ async fn ask_queue(
             None => queue::workers(session, queue.name()).await,
         }
     };
-    // Done jobs are arrivals minus the jobs that are left. Keep those two adjacent, or a new job would count as done.
+    // Keep `counts` and `arrived` together: done = arrived - counted, so a job added between them would count as done.
     let (counts, arrived, oldest, next, leases, workers, locked, pauses, claimable) = join!(
         queue.counts(session, sampling.cap),
         queue.arrived(session),
@@ -320,7 +320,7 @@ fn collect_evidence(
             Some((_, hidden, longest)) if hidden.sessions > 0 => Reading::at_least(*longest, now),
             _ => server.connections.map(|(_, _, longest)| *longest),
         },
-        // these depend on the rest of the sample
+        // The callers fill in these two.
         read_only: Reading::default(),
         idle_waits: Reading::default(),
         old_snapshot: match &server.blockers {

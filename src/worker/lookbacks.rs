@@ -1,5 +1,5 @@
 //! Schedules lookbacks: claims that catch expired leases and late commits (transactions that commit long after their
-//! jobs were due). Normal claims miss both: they take only waiting jobs, starting at the mark (defined in `scan.rs`).
+//! jobs were due). Normal claims miss both: they take only waiting jobs, starting at the mark (defined in `served_queue.rs`).
 
 use std::time::{Duration, Instant};
 

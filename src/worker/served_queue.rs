@@ -1,4 +1,4 @@
-//! A worker's state for one queue, such as why its scan runs and where claims start. A scan claims jobs until none is due.
+//! A worker's state for one queue: the running scan, the next scan and the mark. A scan claims jobs until none is due.
 //!
 //! * Due order: jobs sorted by due time, oldest first. The head is the start of this order.
 //! * Mark: a due time below which all jobs have probably been claimed. Most claims start at the mark, which is fast
@@ -110,7 +110,7 @@ impl ServedQueue {
         }
     }
 
-    /// Begins a scan. If a scan is already running, it claims again and keeps the `stronger` of the two reasons.
+    /// Begins a scan unless the table is locked. A running scan claims again and keeps the `stronger` reason.
     ///
     /// A fallback scan counts as a notify scan if a wake-up is pending, because that wake-up announced the jobs.
     pub(super) fn begin_scan(&mut self, reason: ScanReason, now: Instant) {
@@ -185,7 +185,7 @@ impl ServedQueue {
         self.scan.is_some_and(|scan| scan.again) || self.lookbacks.next_at().is_some_and(|at| at <= now)
     }
 
-    /// Empties `announced`. If some due times are below the mark (late commits), returns the earliest and all of them.
+    /// Empties `announced`. Returns the due times below the mark (late commits), with the earliest as the claim's start.
     /// The caller sends a claim for just these due times, and a normal claim follows.
     pub(super) fn take_late(&mut self) -> Option<(Mark, Vec<f64>)> {
         let late: Vec<f64> = self.announced.drain(..).filter(|due| Mark(*due) < self.mark).collect();
@@ -218,9 +218,8 @@ impl ServedQueue {
         }
     }
 
-    /// Returns where the next-due check starts, and whether it ignores lease expiries. Normally it starts where
-    /// the claim did and includes them. If an old snapshot makes the head slow and the scan isn't thorough, it starts at
-    /// the mark and includes them at most once per `LEASES_EVERY`.
+    /// Returns `(start, skip_leases)`: normally the claim's start and `false`. If the head is slow and the scan isn't
+    /// thorough, the check starts at the mark and looks at leases at most once per `LEASES_EVERY`.
     pub(super) fn plan_next_due_check(&mut self, sent: &SentClaim, now: Instant) -> (Mark, bool) {
         let is_fast = !self.lookbacks.is_head_slow() || self.scan.is_some_and(|scan| scan.thorough);
         let only_waiting = !is_fast && now < self.check_leases_at;
@@ -279,7 +278,7 @@ impl ServedQueue {
         ended
     }
 
-    /// Requests a lookback. Returns `true` once per scan: claim again before assuming that others hold the due jobs.
+    /// Handles a claim that was empty although a job is due. Returns whether to claim again, which a scan does once.
     pub(super) fn take_empty_claim_retry(&mut self) -> bool {
         self.lookbacks.request(Instant::now(), !self.lookbacks.is_head_slow());
         self.scan.as_mut().is_some_and(|scan| !std::mem::replace(&mut scan.retried_empty_claim, true))

@@ -97,7 +97,7 @@ async fn ctrl_z_gives_the_shell_a_sane_terminal_and_leaves_no_listener() {
     .await;
     assert_ne!(before, again);
     job.screen.press("7");
-    job.screen.wait_for("closed while pgwake is stopped");
+    job.screen.wait_for("closed while pgwake is suspended");
     job.screen.press("q");
     job.screen.wait_for("OVER");
     assert_eq!(job.stty("before"), job.stty("after"));

@@ -83,7 +83,7 @@ async fn a_rejected_result_does_not_keep_others_from_being_recorded() {
     let worker = bench.start(slow, handler).await;
     bench.until_done(15).await;
     let states = "select string_agg(distinct concat_ws(' ', job_type, status, attempts, last_error), '; ') from pgwake.jobs where job_type <> 't'";
-    wait_until("the two that may", DEADLINE, async || {
+    wait_until("the two results that the trigger allows", DEADLINE, async || {
         let now = bench.text(states).await;
         (now == "bad running 1; bad, failed running 1; bad, later running 1; failed ready 1 no; later ready 0 later")
             .then_some(())

@@ -46,7 +46,7 @@ fn draw_server_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, warning: Option<V
         ui.piece(usage.value, usage.role),
     ];
     let cost = format!(
-        "   pgwake reads every {} for {}",
+        "   sampled every {}, in {}",
         age(s.cost.effective_ms as f64 / 1e3),
         millis(Some(s.cost.pass_ms))
     );

@@ -99,7 +99,7 @@ pub(super) fn runbook(ui: Ui<'_>, alert: &Finding, top: usize, cells: usize, roo
         };
         push_markdown(ui, &mut rows, &mark, text, cells);
     }
-    let keys = key_hints(ui, &[("j k", "scroll"), ("keys in the steps", "go there"), ("Esc", "back")]);
+    let keys = key_hints(ui, &[("j k", "scroll"), ("keys in the steps", "work here"), ("Esc", "back")]);
     scroll(ui, rows, top, room, keys)
 }
 
