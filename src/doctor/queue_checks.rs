@@ -240,10 +240,7 @@ pub(super) async fn library_indexes(queue: &Queue) -> Result<Vec<Check>, Error> 
     for (part, why) in queue.missing_figures().unindexed() {
         let (why, sql) = why.split_once("; add: ").map_or((why, None), |(why, sql)| (why, Some(sql)));
         let check = Check::warn(CHECK, format!("{} isn't shown: {why}", part.key()));
-        out.push(match sql {
-            Some(sql) => check.sql(format!("{sql};")),
-            None => check,
-        });
+        out.push(check.sql_all(sql.iter().map(|sql| format!("{sql};")).collect()));
     }
     Ok(or_pass(out, CHECK, "enough for every figure, or the table is small"))
 }

@@ -32,7 +32,6 @@ pub enum ClaimOutcome {
 /// Defines [`Counters`]. Each one is also a column of `pgwake.workers`.
 macro_rules! counters {
     ($($(#[$about:meta])* $name:ident,)*) => {
-        /// Counters of one worker for one queue.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         pub struct Counters { $($(#[$about])* pub $name: i64,)* }
 

@@ -31,7 +31,6 @@ pub mod sqlstate {
     pub const DEADLOCK: &str = "40P01";
     /// Also raised when the result types of a prepared statement have changed.
     pub const FEATURE_NOT_SUPPORTED: &str = "0A000";
-    /// A text is too long for its column.
     pub const TOO_LONG: &str = "22001";
     /// The database's encoding lacks a character.
     pub const UNTRANSLATABLE: &str = "22P05";

@@ -38,10 +38,8 @@ impl ListenConfig {
     pub fn new(conninfo: Conninfo, mut channels: Vec<String>) -> Result<Self, String> {
         let mut once = BTreeSet::new();
         channels.retain(|c| once.insert(c.clone()));
-        for channel in &channels {
-            if let Some(problem) = channel_problem(channel) {
-                return Err(problem);
-            }
+        if let Some(problem) = channels.iter().find_map(|channel| channel_problem(channel)) {
+            return Err(problem);
         }
         Ok(Self { conninfo, channels, heartbeat: Duration::from_secs(4), deadline: Duration::from_secs(4) })
     }

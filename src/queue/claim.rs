@@ -148,10 +148,6 @@ impl Mark {
         Self(self.0.max(other.0))
     }
 
-    pub fn seconds_until(self, time: DateTime<Utc>) -> f64 {
-        time.timestamp_micros() as f64 / 1e6 - self.0
-    }
-
     #[must_use]
     pub fn earlier_by(self, slack: Duration) -> Self {
         Self(self.0 - slack.as_secs_f64())

@@ -74,7 +74,6 @@ impl Queue {
         Ok(Outcomes { failed: number(0)?, waiting: number(1)? })
     }
 
-    /// Finds one job for [`Queue::change`].
     pub async fn find_to_change(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
         let rows = session.query(&self.inner.sql.find_to_change, &[(&id, Type::TEXT)]).await?;
         rows.first().map(read_shown_job).transpose()

@@ -44,7 +44,6 @@ pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<
 }
 
 impl Queue {
-    /// The table that stores pauses, if the queue can be paused.
     pub fn pauses_table(&self) -> Option<&str> {
         self.inner.pauses.as_ref().map(|sql| sql.table.as_str())
     }

@@ -36,7 +36,7 @@ impl Queue {
             Ok::<_, Error>(row.field::<Option<i64>>(i)?.map(|n| (n.min(cap).unsigned_abs(), n > cap)))
         };
         // The last column says whether expired leases were counted only among the first running jobs.
-        let more = if row.len() > 6 { row.field::<Option<bool>>(6)?.unwrap_or(false) } else { false };
+        let more = row.field::<Option<bool>>(6)?.unwrap_or(false);
         Ok(CappedCounts {
             ready: at(0)?,
             scheduled: at(1)?,

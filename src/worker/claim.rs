@@ -202,7 +202,7 @@ impl Run {
                     job_type: first.job_type.clone(),
                     ms: claim.took.as_secs_f64() * 1e3,
                     reason,
-                    waited_ms: claimed_at.map(|at| claim.last_due.seconds_until(at) * 1e3),
+                    waited_ms: claimed_at.map(|at| (Mark::at(at).0 - claim.last_due.0) * 1e3),
                 },
             );
             self.report_claim(at, ClaimOutcome::Got, n as u64, claim.took);

@@ -6,7 +6,6 @@ use crate::model::{ActionEvent, Ending, Intent, JobAction, Operation, Preview, W
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Phase {
-    /// Waits for the preview.
     Loading,
     Asking,
     Running {

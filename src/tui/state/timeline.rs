@@ -123,7 +123,6 @@ impl Steps {
         self.lanes.contains_key(who)
     }
 
-    /// Whether something happened after `since`.
     pub fn is_active(&self, since: DateTime<Utc>) -> bool {
         self.lanes.values().any(|lane| lane.back().is_some_and(|m| m.at >= since))
     }
