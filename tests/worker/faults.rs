@@ -255,8 +255,8 @@ async fn draining_a_thousand_jobs_sends_no_notification() {
         log.lines().filter(|l| l.contains("pg_notify") || l.contains(": notify")).collect();
     assert!(sent.is_empty(), "{sent:?}");
     // Results are recorded in batches, not one by one.
-    let records = log.matches("finished_at = now()").count();
-    assert!((1..=200).contains(&records), "{records} statements for 1000 jobs");
+    let records = bench.number("select count(distinct xmin::text) from pgwake.jobs").await;
+    assert!((1..=200).contains(&records), "{records} transactions for 1000 jobs");
 }
 
 #[tokio::test]
