@@ -106,7 +106,7 @@ pub struct Backlog {
     pub done: Reading<ByType>,
     pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
-    /// Everything that keeps the server from removing dead rows or old WAL, oldest first.
+    /// Everything that keeps the server from removing dead rows or old WAL, oldest first. Recordings use its old name.
     #[serde(rename = "pins")]
     pub vacuum_blockers: Reading<Vec<VacuumBlocker>>,
     pub inconsistent: Reading<Inconsistent>,

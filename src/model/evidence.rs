@@ -139,6 +139,7 @@ pub struct Evidence {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OldSnapshot {
+    /// Recordings use the old name of this field.
     #[serde(rename = "pin")]
     pub blocker: VacuumBlocker,
     /// Time that the server took to read the first jobs.

@@ -32,8 +32,7 @@ mod workers;
 use std::sync::Arc;
 
 pub use check_plans::CheckedStatement;
-pub use claim::compare_ids;
-pub use claim::{Claim, ClaimRequest, Job, JobFilter, Mark, NextDue};
+pub use claim::{Claim, ClaimRequest, Job, JobFilter, Mark, NextDue, compare_ids};
 pub use detect::open_all;
 pub use enqueue::NewJob;
 pub use faults::*;
