@@ -30,7 +30,8 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
             .map(|b| {
                 let (read, why) = (b.causes.value(), b.causes.trouble().map(ToString::to_string));
                 let (seen, more) = read.map_or((None, None), |c| (Some(c.seen), Some(c.more)));
-                json!({ "queue": b.queue, "read": seen, "is_sample": more, "causes": read.map(|c| &c.causes), "reason": why })
+                json!({ "queue": b.queue, "read": seen, "is_sample": more, "causes": read.map(|c| &c.causes), "reason": why,
+                        "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
             })
             .collect();
         return print(&format!("{:#}\n", json!(all)));
@@ -47,15 +48,20 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
         let why = backlog.causes.trouble().map(ToString::to_string).unwrap_or_default();
         return format!("{queue}: can't read the failed jobs: {why}\n");
     };
+    let cancelled =
+        backlog.cancelled.current().filter(|jobs| jobs.seen > 0).map_or_else(String::new, |jobs| {
+            let at_least = if jobs.more { "at least " } else { "" };
+            format!(", not counting {at_least}{}", counted(jobs.seen, "cancelled job"))
+        });
     if found.causes.is_empty() {
-        return format!("{queue}: no job has failed\n");
+        return format!("{queue}: no job has failed{cancelled}\n");
     }
     let of = if found.more {
         format!("the newest {} failed jobs only", count(found.seen))
     } else {
         counted(found.seen, "failed job")
     };
-    let mut text = format!("{queue}: {of}\n");
+    let mut text = format!("{queue}: {of}{cancelled}\n");
     for cause in &found.causes {
         let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
         let about = describe_cause(cause, backlog.taken_at, clock);

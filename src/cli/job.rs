@@ -34,9 +34,9 @@ pub enum JobCommand {
     Failures(failures::FailuresArgs),
     /// Release leases, so that other workers can claim the jobs.
     Release(operation::OperationArgs),
-    /// Make failed jobs ready again, due now.
+    /// Make failed or cancelled jobs ready again, due now.
     Retry(operation::OperationArgs),
-    /// Mark ready or scheduled jobs as failed.
+    /// Mark waiting jobs as cancelled, or as failed if the queue has no such state.
     GiveUp(operation::OperationArgs),
     /// Make scheduled jobs due now.
     RunNow(operation::OperationArgs),
@@ -141,6 +141,7 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
         "cause": why.cause,
         "text": why.text,
         "fix": fix,
+        "waits_for": job.waits_for,
         "attempts": job.row.attempts,
         "max_attempts": job.row.max_attempts,
         "worker": job.row.holder,

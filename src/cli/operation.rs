@@ -23,7 +23,7 @@ pub struct OperationArgs {
     /// Ids of the jobs.
     #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "older_than"])]
     pub ids: Vec<String>,
-    /// All eligible jobs: failed (retry), ready or scheduled (give-up), scheduled (run-now), or with an expired lease (release).
+    /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
     #[arg(long)]
     pub all: bool,
     /// Release all jobs whose lease has expired.
@@ -44,6 +44,9 @@ pub struct OperationArgs {
     /// Retry a few jobs first, watch them end, then retry the rest in batches. Stops if jobs fail again.
     #[arg(long, conflicts_with = "ids")]
     pub careful: bool,
+    /// Also retry jobs that somebody cancelled or gave up. Without this, only their ids retry them.
+    #[arg(long, conflicts_with = "careful")]
+    pub cancelled: bool,
     /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     pub older_than: Option<Duration>,
@@ -91,15 +94,23 @@ impl OperationArgs {
             live: self.live,
             cause: self.cause.clone(),
             careful: self.careful,
+            cancelled: self.cancelled,
         };
-        for (is_given, option, fits) in
-            [(self.careful, "--careful", JobAction::Retry), (self.expired, "--expired", JobAction::Release)]
-        {
+        for (is_given, option, fits) in [
+            (self.careful, "--careful", JobAction::Retry),
+            (self.cancelled, "--cancelled", JobAction::Retry),
+            (self.expired, "--expired", JobAction::Release),
+        ] {
             if is_given && action != fits {
                 return Err(Failure::usage(format!("{command}: {option} works only with {}", fits.word())));
             }
         }
-        let nothing = JobMatch { live: self.live, careful: self.careful, ..JobMatch::default() };
+        let nothing = JobMatch {
+            live: self.live,
+            careful: self.careful,
+            cancelled: self.cancelled,
+            ..JobMatch::default()
+        };
         if !self.all && !self.expired && only == nothing {
             let all = if action == JobAction::Release { "--expired" } else { "--all" };
             return Err(Failure::usage(format!(

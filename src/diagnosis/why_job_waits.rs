@@ -61,6 +61,13 @@ pub fn explain(job: &JobFacts, facts: Facts<'_>) -> Why {
                 job.error.as_deref().map_or("no error was recorded", |e| e.lines().next().unwrap_or(e));
             because("failed", format!("it has failed: {error}")).helps(JobAction::Retry)
         }
+        Some(JobState::Cancelled) => {
+            because("cancelled", "it was cancelled, and runs only if somebody retries it")
+        }
+        Some(JobState::Blocked) => {
+            let what = job.waits_for.as_deref().unwrap_or("something else");
+            because("blocked", format!("it waits for {what}, not for a time"))
+        }
         Some(JobState::Running) => explain_running(job, facts),
         Some(JobState::Scheduled) => {
             let text = match job.row.due {

@@ -62,6 +62,9 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },
     });
+    for (state, jobs) in s.counts.optional() {
+        out[state.word()] = reading(jobs);
+    }
     if let (Value::Object(out), Value::Object(more)) = (&mut out, evidence(s, facts.backlog)) {
         out.extend(more);
     }

@@ -62,6 +62,14 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         for (a, av, b, bv) in rows {
             let _ = writeln!(out, "  {} {}  {} {bv}", fit(a, 13), fit(&av, 22), fit(b, 13));
         }
+        let optional = s
+            .counts
+            .optional()
+            .map(|(state, jobs)| format!("  {} {}", fit(state.word(), 13), fit(&n(jobs), 22)));
+        let optional: String = optional.collect();
+        if !optional.is_empty() {
+            let _ = writeln!(out, "{}", optional.trim_end());
+        }
         list_findings(&mut out, tracker.facts(s), at == 0);
     }
     out

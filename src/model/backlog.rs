@@ -16,6 +16,10 @@ text_enum! {
         Scheduled = "scheduled",
         Failed = "failed",
         Done = "done",
+        /// Somebody stopped the job on purpose.
+        Cancelled = "cancelled",
+        /// The job waits for something other than time, such as another job or a free slot.
+        Blocked = "blocked",
     }
 }
 
@@ -104,6 +108,12 @@ pub struct Backlog {
     pub running: Reading<ByType>,
     pub failed: Reading<ByType>,
     pub done: Reading<ByType>,
+    /// Never read if the queue has no such state.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub cancelled: Reading<ByType>,
+    /// Never read if the queue has no such state.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub blocked: Reading<ByType>,
     pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
     /// Everything that keeps the server from removing dead rows or old WAL, oldest first. Recordings use its old name.
@@ -128,6 +138,8 @@ impl Backlog {
             JobState::Running => &self.running,
             JobState::Failed => &self.failed,
             JobState::Done => &self.done,
+            JobState::Cancelled => &self.cancelled,
+            JobState::Blocked => &self.blocked,
         }
     }
 }
@@ -189,7 +201,7 @@ pub struct JobList {
     #[serde(flatten)]
     pub query: JobQuery,
     pub taken_at: DateTime<Utc>,
-    /// Running jobs, then ready, scheduled, failed and done ones.
+    /// Running jobs, then ready, scheduled, failed, done, cancelled and blocked ones.
     pub jobs: Reading<Vec<JobRow>>,
     /// The search covered at most this many jobs of each state, starting from the first.
     #[serde(default)]
@@ -236,6 +248,9 @@ pub struct JobFacts {
     pub error: Option<String>,
     /// Only for ready jobs, and only if it could be read.
     pub place: Option<PlaceInLine>,
+    /// What a blocked job waits for, if the profile says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
     pub payload: Payload,
 }
 

@@ -12,7 +12,7 @@ text_enum! {
     pub enum JobAction {
         /// Takes a running job away from its worker.
         Release = "release",
-        /// Makes a failed job ready again, with at least one more attempt.
+        /// Makes a failed or cancelled job ready again, with at least one more attempt.
         Retry = "retry",
         GiveUp = "give up",
         RunNow = "run now",
@@ -33,8 +33,8 @@ impl JobAction {
     pub fn states(self) -> &'static [JobState] {
         match self {
             Self::Release => &[JobState::Running],
-            Self::Retry => &[JobState::Failed],
-            Self::GiveUp => &[JobState::Ready, JobState::Scheduled],
+            Self::Retry => &[JobState::Failed, JobState::Cancelled],
+            Self::GiveUp => &[JobState::Ready, JobState::Scheduled, JobState::Blocked],
             Self::RunNow => &[JobState::Scheduled],
         }
     }
@@ -62,6 +62,7 @@ impl JobAction {
         let is = state.map_or("in a state that the profile doesn't know", JobState::word);
         let first = match (self, state) {
             (Self::GiveUp, Some(JobState::Running)) => ": release its lease first",
+            (Self::RunNow, Some(JobState::Blocked)) => ": it waits for something other than time",
             _ => "",
         };
         Some(format!("{only}; this one is {is}{first}"))
@@ -131,6 +132,9 @@ pub struct JobMatch {
     /// Retries a few jobs first, and the others only if those succeed.
     #[serde(default)]
     pub careful: bool,
+    /// Also retries jobs that somebody cancelled or gave up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cancelled: bool,
 }
 
 /// The row version of a job that was shown to the user: its ctid (`place`) and the transaction that wrote it. Any
@@ -140,6 +144,8 @@ pub struct ShownJob {
     pub id: String,
     pub place: String,
     pub version: String,
+    /// Decides which statement changes the job. `None`: the action's usual one.
+    pub state: Option<JobState>,
 }
 
 /// Describes what an operation would do. Once the user confirms, exactly that is carried out.
@@ -161,6 +167,9 @@ pub struct Preview {
     pub refusal: Option<String>,
     #[serde(skip)]
     pub jobs: Vec<ShownJob>,
+    /// Jobs that match but aren't part of the operation, such as `2 cancelled jobs left alone`. The outcome repeats it.
+    #[serde(skip)]
+    pub left_out: Option<String>,
 }
 
 impl Preview {
@@ -175,6 +184,7 @@ impl Preview {
             typed_confirmation: None,
             refusal: None,
             jobs: Vec::new(),
+            left_out: None,
         }
     }
 

@@ -127,6 +127,11 @@ impl<T> Reading<T> {
         self.trouble.is_none() && self.value.is_some()
     }
 
+    /// Whether nothing has tried to read the value.
+    pub(crate) fn is_unread(&self) -> bool {
+        self.value.is_none() && self.trouble == Some(Trouble::NotYet)
+    }
+
     pub fn quality(&self) -> Quality {
         self.quality
     }

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Evidence, Holder, Lease, NotifyLock, Reading, Session, WorkerRow};
+use super::{Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
 
 /// Jobs by state. Counting stops at a limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -16,6 +16,20 @@ pub struct Counts {
     /// Running jobs whose lease has expired.
     pub expired: Reading<u64>,
     pub failed: Reading<u64>,
+    /// `None` if the queue has no such state.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cancelled: Option<Reading<u64>>,
+    /// Jobs that wait for something other than time. `None` if the queue has no such state.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blocked: Option<Reading<u64>>,
+}
+
+impl Counts {
+    /// The counts of the states that only some queues have, if this one has them.
+    pub(crate) fn optional(&self) -> impl Iterator<Item = (JobState, &Reading<u64>)> {
+        let all = [(JobState::Blocked, &self.blocked), (JobState::Cancelled, &self.cancelled)];
+        all.into_iter().filter_map(|(state, count)| Some((state, count.as_ref()?)))
+    }
 }
 
 /// Jobs per second since the previous sample.

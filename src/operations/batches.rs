@@ -3,7 +3,7 @@
 use super::Stopper;
 use crate::model::{ActionEvent, Event, JobAction, ShownJob, Sink};
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::{Change, Queue};
+use crate::queue::{Change, Exceptions, Queue, by_case};
 use crate::text::{count, counted};
 
 /// Number of jobs changed per transaction. Each batch sends one wake-up.
@@ -21,17 +21,21 @@ pub(super) async fn change_all(
     sink: &dyn Sink,
 ) -> Tally {
     let mut tally = Tally::default();
-    let mut left: Vec<&[ShownJob]> = jobs.chunks(BATCH).rev().collect();
+    let mut left: Vec<&[ShownJob]> =
+        by_case(change.action, jobs).flat_map(|run| run.chunks(BATCH)).collect();
+    left.reverse();
     while let Some(jobs) = left.pop() {
         if stopper.is_stopped() {
             tally.stopped = true;
             break;
         }
-        match queue.change(session, change, jobs).await {
-            Ok(changed) => {
+        match queue.change_batch(session, change, jobs).await {
+            Ok((changed, exceptions)) => {
+                let has_ready_jobs = changed.jobs > exceptions.outcomes.values().sum();
+                tally.exceptions.add(exceptions);
                 tally.done += changed.jobs;
                 tally.refused += changed.found.saturating_sub(changed.jobs);
-                if changed.jobs > 0 && (changed.wakeups > 0 || !change.wake) {
+                if has_ready_jobs && (changed.wakeups > 0 || !change.wake) {
                     tally.woke = Some(change.wake);
                 }
             }
@@ -56,7 +60,7 @@ pub(super) async fn change_all(
                 }
                 // A retryable error, as from a concurrent move to another partition, counts as "changed meanwhile".
                 if !e.is_retryable() {
-                    tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), e.details().to_string())));
+                    tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), why_refused(&e))));
                 }
             }
         }
@@ -64,6 +68,16 @@ pub(super) async fn change_all(
         sink.emit(Event::Action(ActionEvent::Progress(tally.handled)));
     }
     tally
+}
+
+/// The server's error for one job, with what it means if that's known.
+fn why_refused(error: &Error) -> String {
+    match error.sqlstate() {
+        Some(sqlstate::UNIQUE_VIOLATION) => {
+            format!("{} (another job holds its unique key)", error.details())
+        }
+        _ => error.details().to_string(),
+    }
 }
 
 /// Result of an operation on jobs.
@@ -74,6 +88,8 @@ pub(super) struct Tally {
     pub(super) handled: u64,
     /// Jobs that the queue's library declined to change.
     pub(super) refused: u64,
+    /// Reasons for some of the `refused` jobs, and outcomes of some of the `done` ones.
+    pub(super) exceptions: Exceptions,
     /// Jobs that the server refused to change, with the reason.
     pub(super) failed: Vec<(String, String)>,
     /// Whether a wake-up was sent. `None`: none was needed.
@@ -95,14 +111,19 @@ impl Tally {
                 counted(of, "job")
             );
         }
-        let mut parts = vec![format!("{} {}", counted(self.done, "job"), action.done())];
+        let outcomes = self.exceptions.outcomes.iter();
+        let outcomes: String = outcomes.map(|(says, jobs)| format!(" ({} {says})", count(*jobs))).collect();
+        let mut parts = vec![format!("{} {}{outcomes}", counted(self.done, "job"), action.done())];
+        let skipped = &self.exceptions.skipped;
+        parts.extend(skipped.iter().map(|(why, jobs)| format!("{} left alone: {why}", count(*jobs))));
         let named = self.failed.iter().take(NAMED);
         parts.extend(named.map(|(id, why)| format!("job {id} skipped: {why}")));
         if failed > NAMED as u64 {
             parts.push(format!("{} more skipped", count(failed - NAMED as u64)));
         }
-        if self.refused > 0 {
-            parts.push(format!("{} not changed by the library", count(self.refused)));
+        let unexplained = self.refused.saturating_sub(skipped.values().sum());
+        if unexplained > 0 {
+            parts.push(format!("{} not changed by the library", count(unexplained)));
         }
         if changed > 0 {
             parts.push(format!("{} changed or were locked meanwhile", count(changed)));

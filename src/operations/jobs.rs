@@ -1,9 +1,10 @@
 //! Release, retry, give up and run now: on one job, or on all that match.
 
 use super::batches::{NAMED, Tally, change_all};
-use super::{Operator, careful_retry, operator_name};
-use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, Which};
+use super::{Operator, careful_retry, caveats, operator_name};
+use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session, Used};
+use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, Queue, QueueError};
 use crate::text::{age, ago, attempts, clean, clean_block, count, counted};
 
@@ -17,11 +18,12 @@ impl Operator {
         which: &Which,
     ) -> Result<Preview, QueueError> {
         let (session, queue) = self.open_queue(name).await?;
-        if let Some(why) = queue.action_refusal(action) {
+        let case = find_case(session, queue, action, which).await?;
+        if let Some(why) = queue.case_refusal(case) {
             return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
         let operation = Operation::Jobs { queue: name.to_owned(), action, which: which.clone() };
-        let mut preview = Preview::new(operation, "", queue.effect(action));
+        let mut preview = Preview::new(operation, "", queue.case(case).effect.clone().unwrap_or_default());
         let relation = queue.profile().relation();
         preview.facts.push(("queue".to_owned(), format!("{name}  {}", clean(&relation))));
         for owner in session.untrusted_owners(Used::Written(&relation)).await? {
@@ -30,14 +32,16 @@ impl Operator {
                 .warnings
                 .push(format!("Triggers or other code owned by {owner} may run with your rights."));
         }
-        preview.sql = clean_block(queue.change_sql(action));
-        let fencing = queue.profile().fencing;
-        if matches!(action, JobAction::Release | JobAction::Retry) && !fencing.ignores_late_results() {
-            preview.warnings.push(fencing.verdict().to_owned());
-        }
+        preview.sql = clean_block(queue.case_sql(case));
+        preview.warnings.extend(caveats::late_result(queue, action));
         match which {
             Which::Job(id) => preview_job(session, queue, &mut preview, action, id).await?,
             Which::All(only) => preview_matching(session, queue, &mut preview, action, only).await?,
+        }
+        if preview.refusal.is_none() {
+            caveats::add_exceptions(session, queue, &mut preview, action, which).await?;
+            let warning = caveats::comparison(queue, action, &preview.jobs);
+            preview.warnings.extend(warning);
         }
         Ok(preview)
     }
@@ -65,14 +69,20 @@ impl Operator {
             (_, Tally { done: 0, trouble: Some(e), .. }) => {
                 format!("{}: {}", e.outcome("changed"), e.details())
             }
-            (Which::Job(id), Tally { done: 0, failed, refused, .. }) => match failed.first() {
-                Some((_, why)) => nothing(why),
-                None => match why_unchanged(session, queue, id, preview, *refused > 0).await {
-                    Ok(why) => nothing(&why),
-                    Err(e) => nothing(&e.details().to_string()),
-                },
-            },
-            (Which::Job(id), _) => format!("job {} {}", clean(id), action.done()),
+            (Which::Job(id), Tally { done: 0, failed, refused, .. }) => {
+                match failed.first().map(|(_, why)| why).or(tally.exceptions.skipped.keys().next()) {
+                    Some(why) => nothing(why),
+                    None => match why_unchanged(session, queue, id, preview, *refused > 0).await {
+                        Ok(why) => nothing(&why),
+                        Err(e) => nothing(&e.details().to_string()),
+                    },
+                }
+            }
+            (Which::Job(id), _) => {
+                let outcome: String =
+                    tally.exceptions.outcomes.keys().map(|says| format!(": {says}")).collect();
+                format!("job {} {}{outcome}", clean(id), action.done())
+            }
             (Which::All(_), tally) => tally.text(action, preview.jobs.len() as u64),
         };
         match tally.woke {
@@ -82,8 +92,33 @@ impl Operator {
             }
             None => {}
         }
+        if let Some(left_out) = &preview.left_out {
+            text += &format!("; {left_out}");
+        }
         Ok((tally.done == preview.jobs.len() as u64, text))
     }
+}
+
+/// The case whose statement and effect the preview shows.
+async fn find_case(
+    session: &Session,
+    queue: &Queue,
+    action: JobAction,
+    which: &Which,
+) -> Result<ActionCase, Error> {
+    let state = match which {
+        Which::Job(id)
+            if [JobState::Cancelled, JobState::Blocked].into_iter().any(|s| queue.has_state(s)) =>
+        {
+            queue.job(session, id, false).await?.and_then(|job| job.row.state)
+        }
+        // A library may revive cancelled jobs even though it can't retry failed ones.
+        Which::All(only) if only.cancelled && queue.action_refusal(action).is_some() => {
+            Some(JobState::Cancelled)
+        }
+        _ => None,
+    };
+    Ok(ActionCase::of(action, state))
 }
 
 async fn preview_job(
@@ -119,6 +154,9 @@ async fn preview_job(
         (Some(JobState::Ready), Some(due), _) => add("due", ago(due)),
         _ => {}
     }
+    if let Some(waits_for) = facts.waits_for.clone() {
+        add("waits for", waits_for);
+    }
     if let Some(error) = facts.row.error.clone() {
         add("error", error);
     }
@@ -153,6 +191,7 @@ async fn preview_matching(
     let what = match action {
         JobAction::Release if only.live => "lease",
         JobAction::Release => "expired lease",
+        JobAction::Retry if only.cancelled && !only.careful => "failed or cancelled job",
         JobAction::Retry => "failed job",
         JobAction::GiveUp => "waiting job",
         JobAction::RunNow => "scheduled job",
@@ -166,11 +205,22 @@ async fn preview_matching(
     let at_least = if more { "≥" } else { "" };
     preview.target = format!("{at_least}{}{}", counted(jobs.len() as u64, what), describe_match(only));
     preview.effect = preview.effect.replacen("It ", "Each job ", 1);
+    let is_cancelled = |job: &ShownJob| job.state == Some(JobState::Cancelled);
+    let revival = queue.case(ActionCase::RetryCancelled).effect.as_ref();
+    if let Some(effect) = revival.filter(|_| jobs.iter().any(is_cancelled)) {
+        let cancelled =
+            counted(jobs.iter().filter(|job| is_cancelled(job)).count() as u64, "cancelled job");
+        let is_same = queue.case(ActionCase::Retry).effect.as_ref().is_none_or(|usual| usual == effect);
+        let how = if is_same { String::new() } else { format!(" {effect}") };
+        preview.warnings.push(format!("This includes {cancelled}.{how}"));
+    }
+    let left_out = caveats::left_out(session, queue, action, only).await?;
     if only.careful {
         preview.effect += &careful_retry::effect();
     }
     if jobs.is_empty() {
-        preview.refusal = Some(format!("{}: nothing to {}", preview.target, action.word()));
+        let others = left_out.as_ref().map_or_else(String::new, |others| format!("; {others}"));
+        preview.refusal = Some(format!("{}: nothing to {}{others}", preview.target, action.word()));
     } else if more {
         preview.warnings.push(format!(
             "Only the first {} were searched. To reach the others, repeat this or choose a type.",
@@ -184,6 +234,8 @@ async fn preview_matching(
         ));
         preview.typed_confirmation = Some(("the worker's name".to_owned(), names));
     }
+    preview.warnings.extend(left_out.iter().map(|others| format!("{others}.")));
+    preview.left_out = left_out;
     preview.jobs = jobs;
     Ok(())
 }

@@ -4,6 +4,7 @@
 mod audit;
 mod batches;
 mod careful_retry;
+mod caveats;
 mod jobs;
 mod pauses;
 mod sessions;

@@ -32,6 +32,7 @@ pub mod sqlstate {
     /// Also raised when the result types of a prepared statement have changed.
     pub const FEATURE_NOT_SUPPORTED: &str = "0A000";
     pub const TOO_LONG: &str = "22001";
+    pub(crate) const UNIQUE_VIOLATION: &str = "23505";
     /// The database's encoding lacks a character.
     pub const UNTRANSLATABLE: &str = "22P05";
     /// A NOTIFY while the notification queue is full.

@@ -35,12 +35,12 @@ fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
         "locked_rows" => &[("int8", "20"), HEAD],
         "inconsistent" => &[("int8", "101")],
         "running_by_type" | "ready_by_type" | "scheduled_by_type" | "failed_by_type" | "done_by_type"
-        | "causes" => &[("int8", "10000"), ("int8", "500")],
+        | "cancelled_by_type" | "blocked_by_type" | "causes" => &[("int8", "10000"), ("int8", "500")],
         "jobs" | "search_payloads" => {
             &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")]
         }
         "job" | "job_with_payload" | "find_to_change" => &ONE,
-        "release" | "retry" | "give_up" | "run_now" => &[
+        "release" | "retry" | "give_up" | "run_now" | "retry_cancelled" | "give_up_blocked" => &[
             ("text[]", "array['(0,1)']"),
             ("text[]", "array['1 1']"),
             ("bool", "false"),
@@ -50,7 +50,12 @@ fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
             TEXT,
             TEXT,
         ],
-        "match_release" | "match_retry" | "match_give_up" | "match_run_now" => &[
+        "match_release"
+        | "match_retry"
+        | "match_give_up"
+        | "match_run_now"
+        | "match_retry_cancelled"
+        | "match_give_up_blocked" => &[
             ("int8", "100000"),
             NULL,
             ("text[]", "null"),

@@ -56,7 +56,8 @@ impl Queue {
         let (without, ever, parked) = (at(0)?, at(1)?, at(2)?);
         let p = self.profile();
         let s = &p.states;
-        let known = [&s.ready, &s.running, &s.done, &s.failed];
+        let known: Vec<&String> =
+            [&s.ready, &s.running, &s.done, &s.failed].into_iter().chain(&s.cancelled).collect();
         let params: [Param<'_>; 4] = [
             (&p.schema, Type::TEXT),
             (&p.table, Type::TEXT),

@@ -143,6 +143,7 @@ impl Queue {
             expires: r.field(13)?,
             error: r.text(7)?.as_deref().map(clean_block),
             place: None,
+            waits_for: r.clean_text(19)?,
             payload: Payload {
                 stored: number(r, 14)?,
                 length: number(r, 15)?,

@@ -1,11 +1,17 @@
 //! Manual actions on jobs: release, retry, give up and run now. An action applies only if the job hasn't changed since
 //! it was shown. The audit record and the wake-up are part of the same transaction.
 
+use std::collections::BTreeMap;
+
+use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::missing_indexes::Part;
+use super::profile::{ActionCase, ActionSql};
 use super::{Queue, shown_id, used_params};
-use crate::model::{JobAction, JobMatch, ShownJob};
+use crate::model::{JobAction, JobMatch, JobState, ShownJob};
 use crate::postgres::{Error, Fields, Param, Session};
+use crate::text::clean;
 
 /// Recorded with each action, if the schema has a table for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,13 +49,62 @@ pub struct Outcomes {
     pub waiting: u64,
 }
 
+/// Jobs that an action treats differently, counted by the text that the profile has for them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Exceptions {
+    /// Jobs that are left alone, by reason.
+    pub skipped: BTreeMap<String, u64>,
+    /// Jobs that are changed without becoming ready, by outcome.
+    pub outcomes: BTreeMap<String, u64>,
+}
+
+impl Exceptions {
+    /// Reads two arrays of rule indexes, starting at column `at`.
+    fn read(row: &Row, at: usize, action: &ActionSql) -> Result<Self, Error> {
+        let count = |column: usize, texts: Vec<&String>| {
+            let mut counts = BTreeMap::new();
+            for rule in row.field::<Vec<i32>>(column)? {
+                if let Some(text) = usize::try_from(rule).ok().and_then(|rule| texts.get(rule)) {
+                    *counts.entry(clean(text)).or_default() += 1;
+                }
+            }
+            Ok::<_, Error>(counts)
+        };
+        Ok(Self {
+            skipped: count(at, action.skip.iter().map(|rule| &rule.why).collect())?,
+            outcomes: count(at + 1, action.outcomes.iter().map(|rule| &rule.says).collect())?,
+        })
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        for (sums, more) in [(&mut self.skipped, other.skipped), (&mut self.outcomes, other.outcomes)] {
+            for (text, jobs) in more {
+                *sums.entry(text).or_default() += jobs;
+            }
+        }
+    }
+}
+
+/// Splits jobs into runs that one statement can change.
+pub(crate) fn by_case(action: JobAction, jobs: &[ShownJob]) -> impl Iterator<Item = &[ShownJob]> {
+    jobs.chunk_by(move |a, b| ActionCase::of(action, a.state) == ActionCase::of(action, b.state))
+}
+
 impl Queue {
     pub fn action_refusal(&self, action: JobAction) -> Option<String> {
+        self.case_refusal(ActionCase::of(action, None))
+    }
+
+    pub(crate) fn case_refusal(&self, case: ActionCase) -> Option<String> {
         if let Some(why) = self.why_read_only() {
             return Some(why);
         }
-        let why = self.inner.library.action(action).refusal()?;
-        Some(format!("cannot {}: {why}", action.word()))
+        let why = self.case(case).refusal()?;
+        Some(format!("cannot {}: {why}", case.action().word()))
+    }
+
+    pub(crate) fn case(&self, case: ActionCase) -> &ActionSql {
+        self.inner.library.case(case)
     }
 
     pub fn effect(&self, action: JobAction) -> String {
@@ -57,15 +112,19 @@ impl Queue {
     }
 
     pub fn change_sql(&self, action: JobAction) -> &str {
-        &self.inner.sql.change[action as usize]
+        self.case_sql(ActionCase::of(action, None))
+    }
+
+    pub(crate) fn case_sql(&self, case: ActionCase) -> &str {
+        &self.inner.sql.change[case as usize]
     }
 
     /// Counts the outcomes of retried jobs. Jobs that are done or deleted aren't counted.
     pub async fn outcomes(&self, session: &Session, jobs: &[ShownJob]) -> Result<Outcomes, Error> {
         let ids: Vec<&str> = jobs.iter().map(|job| job.id.as_str()).collect();
         let sql = format!(
-            "select count(*) filter (where j.state = 'failed' or j.state = 'scheduled' and j.due > now()),\n       \
-                    count(*) filter (where j.state in ('ready', 'running') or j.state = 'scheduled' and j.due <= now())\n\
+            "select count(*) filter (where j.state in ('failed', 'cancelled') or j.state = 'scheduled' and j.due > now()),\n       \
+                    count(*) filter (where j.state in ('ready', 'running', 'blocked') or j.state = 'scheduled' and j.due <= now())\n\
              from unnest($1::text[]) wanted(id)\ncross join lateral (\n{}\n) j(state)",
             self.inner.sql.job.replace("$1", "wanted.id")
         );
@@ -76,7 +135,9 @@ impl Queue {
 
     pub async fn find_to_change(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
         let rows = session.query(&self.inner.sql.find_to_change, &[(&id, Type::TEXT)]).await?;
-        rows.first().map(read_shown_job).transpose()
+        let Some(row) = rows.first() else { return Ok(None) };
+        let state = self.job(session, id, false).await?.and_then(|job| job.row.state);
+        read_shown_job(row, state).map(Some)
     }
 
     /// Finds matching jobs among the first `limit` candidates for an action. The flag says whether there may be more.
@@ -87,24 +148,65 @@ impl Queue {
         only: &JobMatch,
         limit: i64,
     ) -> Result<(Vec<ShownJob>, bool), Error> {
-        let sql = &self.inner.sql.matching[action as usize];
-        let params: [Param<'_>; 7] = [
-            (&limit, Type::INT8),
-            (&only.job_type, Type::TEXT),
-            (&only.workers, Type::TEXT_ARRAY),
-            (&only.error, Type::TEXT),
-            (&only.older_than_s, Type::FLOAT8),
-            (&only.cause, Type::TEXT),
-            (&only.live, Type::BOOL),
-        ];
-        let (mut jobs, mut more) = (Vec::new(), false);
-        for row in session.query(sql, used_params(sql, &params)).await? {
-            if row.field(3)? {
-                jobs.push(read_shown_job(&row)?);
+        let sql = &self.inner.sql;
+        let mut statements = vec![sql.matching[ActionCase::of(action, None) as usize].as_str()];
+        match action {
+            JobAction::GiveUp => statements.push(&sql.matching[ActionCase::GiveUpBlocked as usize]),
+            JobAction::Retry if only.cancelled && !only.careful => {
+                statements.push(&sql.match_given_up);
+                if self.case(ActionCase::RetryCancelled).is_offered() {
+                    statements.push(&sql.matching[ActionCase::RetryCancelled as usize]);
+                }
             }
-            more |= row.field::<bool>(4)?;
+            _ => {}
         }
-        Ok((jobs, more))
+        find_matching(session, &statements, only, limit).await
+    }
+
+    /// Counts the matching jobs among the first `limit` that are cancelled. The flag says whether there may be more.
+    pub(crate) async fn count_cancelled(
+        &self,
+        session: &Session,
+        only: &JobMatch,
+        limit: i64,
+    ) -> Result<(u64, bool), Error> {
+        self.ensure_shown(Part::Cancelled)?;
+        let sql = &self.inner.sql.matching[ActionCase::RetryCancelled as usize];
+        let (jobs, more) = find_matching(session, &[sql], only, limit).await?;
+        Ok((jobs.len() as u64, more))
+    }
+
+    /// Counts the matching jobs among the first `limit` failed ones that a person gave up. The flag says whether there may
+    /// be more.
+    pub(crate) async fn count_given_up(
+        &self,
+        session: &Session,
+        only: &JobMatch,
+        limit: i64,
+    ) -> Result<(u64, bool), Error> {
+        let (jobs, more) = find_matching(session, &[&self.inner.sql.match_given_up], only, limit).await?;
+        Ok((jobs.len() as u64, more))
+    }
+
+    /// Finds out which of these jobs the action would treat differently. Changes nothing.
+    pub(crate) async fn foresee(
+        &self,
+        session: &Session,
+        action: JobAction,
+        jobs: &[ShownJob],
+    ) -> Result<Exceptions, Error> {
+        let mut all = Exceptions::default();
+        for jobs in by_case(action, jobs) {
+            let case = case_of(action, jobs);
+            let sql = &self.inner.sql.foresee[case as usize];
+            if sql.is_empty() {
+                continue;
+            }
+            let (places, versions) = places_and_versions(jobs);
+            let params: [Param<'_>; 2] = [(&places, Type::TEXT_ARRAY), (&versions, Type::TEXT_ARRAY)];
+            all.add(Exceptions::read(&session.query_one(sql, &params).await?, 0, self.case(case))?);
+        }
+        Ok(all)
     }
 
     /// Changes the jobs that are still as they were shown. Skips locked rows, so it never waits for a worker.
@@ -114,9 +216,29 @@ impl Queue {
         change: Change<'_>,
         jobs: &[ShownJob],
     ) -> Result<Changed, Error> {
-        let sql = &self.inner.sql.change[change.action as usize];
-        let places: Vec<&str> = jobs.iter().map(|j| j.place.as_str()).collect();
-        let versions: Vec<&str> = jobs.iter().map(|j| j.version.as_str()).collect();
+        let mut all = Changed::default();
+        for jobs in by_case(change.action, jobs) {
+            let (changed, _) = self.change_batch(session, change, jobs).await?;
+            all.jobs += changed.jobs;
+            all.found += changed.found;
+            all.wakeups += changed.wakeups;
+        }
+        Ok(all)
+    }
+
+    /// Changes one run of [`by_case`] in one transaction.
+    pub(crate) async fn change_batch(
+        &self,
+        session: &Session,
+        change: Change<'_>,
+        jobs: &[ShownJob],
+    ) -> Result<(Changed, Exceptions), Error> {
+        let case = case_of(change.action, jobs);
+        let sql = self.case_sql(case);
+        if sql.is_empty() {
+            return Ok(Default::default());
+        }
+        let (places, versions) = places_and_versions(jobs);
         let how = match (change.many, change.action) {
             (true, JobAction::Release) if !change.live => "all expired",
             (true, action) if action != JobAction::Release => "many",
@@ -135,11 +257,52 @@ impl Queue {
         ];
         let row = session.query_one(sql, used_params(sql, &params)).await?;
         let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
-        Ok(Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? })
+        let changed = Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? };
+        let mut exceptions = Exceptions::read(&row, 3, self.case(case))?;
+        if changed.jobs == 0 {
+            exceptions.outcomes.clear();
+        }
+        Ok((changed, exceptions))
     }
 }
 
-fn read_shown_job(row: &tokio_postgres::Row) -> Result<ShownJob, Error> {
+fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {
+    ActionCase::of(action, jobs.first().and_then(|job| job.state))
+}
+
+fn places_and_versions(jobs: &[ShownJob]) -> (Vec<&str>, Vec<&str>) {
+    jobs.iter().map(|job| (job.place.as_str(), job.version.as_str())).unzip()
+}
+
+/// Runs statements that find jobs for an action. Each looks at `limit` candidates. The flag says whether there may be more.
+async fn find_matching(
+    session: &Session,
+    statements: &[&str],
+    only: &JobMatch,
+    limit: i64,
+) -> Result<(Vec<ShownJob>, bool), Error> {
+    let params: [Param<'_>; 7] = [
+        (&limit, Type::INT8),
+        (&only.job_type, Type::TEXT),
+        (&only.workers, Type::TEXT_ARRAY),
+        (&only.error, Type::TEXT),
+        (&only.older_than_s, Type::FLOAT8),
+        (&only.cause, Type::TEXT),
+        (&only.live, Type::BOOL),
+    ];
+    let (mut jobs, mut more) = (Vec::new(), false);
+    for sql in statements.iter().filter(|sql| !sql.is_empty()) {
+        for row in session.query(sql, used_params(sql, &params)).await? {
+            if row.field(3)? {
+                jobs.push(read_shown_job(&row, JobState::from_word(row.field(5)?))?);
+            }
+            more |= row.field::<bool>(4)?;
+        }
+    }
+    Ok((jobs, more))
+}
+
+fn read_shown_job(row: &Row, state: Option<JobState>) -> Result<ShownJob, Error> {
     let id = row.text(0)?.as_deref().map(shown_id).unwrap_or_default();
-    Ok(ShownJob { id, place: row.field(1)?, version: row.field(2)? })
+    Ok(ShownJob { id, place: row.field(1)?, version: row.field(2)?, state })
 }

@@ -30,6 +30,8 @@ text_enum! {
         Leases = "leases",
         ReadyOrder = "oldest",
         ScheduledOrder = "next",
+        Cancelled = "cancelled",
+        Blocked = "blocked",
     }
 }
 
@@ -84,6 +86,8 @@ pub(super) fn figures_of(state: JobState) -> &'static [Part] {
         JobState::Scheduled => &[Part::Scheduled, Part::Next, Part::ScheduledOrder],
         JobState::Running => &[Part::Running, Part::Expired, Part::Leases],
         JobState::Failed => &[Part::Failed],
+        JobState::Cancelled => &[Part::Cancelled],
+        JobState::Blocked => &[Part::Blocked],
         JobState::Done => &[],
     }
 }

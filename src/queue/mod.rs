@@ -38,6 +38,7 @@ pub use enqueue::NewJob;
 pub use faults::*;
 pub use finish::{Failure, Finished, Giveback};
 pub use job_actions::{Audit, Change, Changed, Outcomes};
+pub(crate) use job_actions::{Exceptions, by_case};
 pub use lost_claims::LostClaim;
 pub use migrate::{
     Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,

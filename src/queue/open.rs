@@ -1,12 +1,14 @@
 //! Opens a queue: checks its profile against the catalog and builds its statements.
 
+use std::collections::BTreeSet;
+
 use tokio::join;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::missing_indexes::{MissingFigures, find_missing};
 use super::pauses::find_pauses;
-use super::profile::Profile;
+use super::profile::{Library, Profile};
 use super::sql::{LibraryBuilder, Statements, Types};
 use super::{Inner, Queue, ReadFrom};
 use crate::postgres::{Error, Fields, Param, Session, Used};
@@ -215,6 +217,10 @@ impl Queue {
         );
         trusted?;
         let extras = extras?;
+        if let Some(library) = &mut profile.library {
+            let met = find_met_conditions(session, library).await?;
+            library.keep_fitting(&met);
+        }
         let types = table.types(&profile, &extras);
         let mut missing = MissingFigures::default();
         let (sql, library) = match profile.library.clone() {
@@ -249,6 +255,18 @@ impl Queue {
         };
         Ok(Self { inner: std::sync::Arc::new(inner), read_from: ReadFrom::default() })
     }
+}
+
+/// The profile's `only_if` conditions that are true in this database.
+async fn find_met_conditions(session: &Session, library: &Library) -> Result<BTreeSet<String>, Error> {
+    let conditions = library.conditions();
+    if conditions.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let tests: Vec<String> = conditions.iter().map(|sql| format!("({sql}) is true")).collect();
+    let row = session.query_one(&format!("select array[{}]", tests.join(", ")), &[]).await?;
+    let answers = conditions.into_iter().zip(row.field::<Vec<bool>>(0)?);
+    Ok(answers.filter(|(_, is_met)| *is_met).map(|(sql, _)| sql.to_owned()).collect())
 }
 
 /// Maximum number of channels per queue.

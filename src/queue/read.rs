@@ -7,7 +7,7 @@ use tokio_postgres::types::Type;
 
 use super::missing_indexes::Part;
 use super::{Queue, ReadFrom, shown_id, used_params};
-use crate::model::Lease;
+use crate::model::{JobState, Lease};
 use crate::postgres::{Error, Fields, Param, Session};
 
 /// Jobs per state: the count, and whether it was capped. `None` if unavailable, see [`Queue::missing_figures`].
@@ -19,11 +19,21 @@ pub struct CappedCounts {
     pub running: Option<(u64, bool)>,
     pub expired: Option<(u64, bool)>,
     pub failed: Option<(u64, bool)>,
+    /// Also `None` if the queue has no such state.
+    pub cancelled: Option<(u64, bool)>,
+    /// Also `None` if the queue has no such state.
+    pub blocked: Option<(u64, bool)>,
     /// Execution time on the server.
     pub took: Duration,
 }
 
 impl Queue {
+    /// Whether jobs of this queue can be in that state, even if they can't be counted.
+    pub(crate) fn has_state(&self, state: JobState) -> bool {
+        let library = &self.inner.library;
+        !library.sources(state).is_empty() || library.unknown.contains_key(&state)
+    }
+
     pub async fn counts(&self, session: &Session, cap: i64) -> Result<CappedCounts, Error> {
         let sql = &self.inner.sql.counts;
         // If every count lacks an index, the statement has no parameter.
@@ -36,14 +46,16 @@ impl Queue {
             Ok::<_, Error>(row.field::<Option<i64>>(i)?.map(|n| (n.min(cap).unsigned_abs(), n > cap)))
         };
         // The last column says whether expired leases were counted only among the first running jobs.
-        let more = row.field::<Option<bool>>(6)?.unwrap_or(false);
+        let more = row.field::<Option<bool>>(8)?.unwrap_or(false);
         Ok(CappedCounts {
             ready: at(0)?,
             scheduled: at(1)?,
             running: at(2)?,
             expired: at(3)?.map(|(n, capped)| (n, capped || more)),
             failed: at(4)?,
-            took: Duration::try_from_secs_f64(row.field(5)?).unwrap_or_default(),
+            cancelled: at(5)?,
+            blocked: at(6)?,
+            took: Duration::try_from_secs_f64(row.field(7)?).unwrap_or_default(),
         })
     }
 

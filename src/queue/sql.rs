@@ -12,8 +12,8 @@ mod prune;
 use claim::Only;
 
 use super::missing_indexes::MissingFigures;
-use super::profile::{Library, Profile};
-use crate::model::{JobAction, JobState};
+use super::profile::{ActionCase, Library, Profile};
+use crate::model::JobState;
 use crate::text::{quote_ident, quote_literal};
 pub(super) use library::LibraryBuilder;
 
@@ -44,10 +44,12 @@ macro_rules! statements {
         pub(super) struct Statements {
             $(pub $shown: String,)*
             $(pub $internal: String,)*
-            /// Changes jobs. In the order of [`JobAction::ALL`].
-            pub change: [String; JobAction::ALL.len()],
-            /// Finds the jobs for an action. In the order of [`JobAction::ALL`].
-            pub matching: [String; JobAction::ALL.len()],
+            /// Changes jobs. In the order of [`ActionCase::ALL`].
+            pub change: [String; ActionCase::ALL.len()],
+            /// Finds out which rules of an action match. In the order of [`ActionCase::ALL`].
+            pub foresee: [String; ActionCase::ALL.len()],
+            /// Finds the jobs for an action. In the order of [`ActionCase::ALL`].
+            pub matching: [String; ActionCase::ALL.len()],
             /// In the order of [`JobState::ALL`].
             pub by_type: [String; JobState::ALL.len()],
         }
@@ -55,10 +57,10 @@ macro_rules! statements {
         impl Statements {
             pub(super) fn named(&self) -> Vec<(String, &str)> {
                 let mut all = vec![$((stringify!($shown).to_owned(), self.$shown.as_str())),*];
-                for action in JobAction::ALL {
-                    let name = action.word().replace(' ', "_");
-                    all.push((format!("match_{name}"), &self.matching[action as usize]));
-                    all.push((name, &self.change[action as usize]));
+                for case in ActionCase::ALL {
+                    let name = case.key().to_owned();
+                    all.push((format!("match_{name}"), &self.matching[case as usize]));
+                    all.push((name, &self.change[case as usize]));
                 }
                 all.extend(JobState::ALL.map(|state| {
                     (format!("{}_by_type", state.word()), self.by_type[state as usize].as_str())
@@ -79,6 +81,7 @@ statements! {
     jobs search_payloads job job_with_payload;
     claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
     earliest_waiting earliest_waiting_types claimable mark_scratch tally first_of_type job_lockers ahead
+    match_given_up
 }
 
 impl Statements {

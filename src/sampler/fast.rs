@@ -17,7 +17,7 @@ use super::standby;
 use super::vacuum_blockers::{CATALOGS_ONLY, find_vacuum_blockers};
 use crate::config::{Sampling, Thresholds};
 use crate::model::{
-    Cost, Counts, Evidence, Lease, LockedRows, NotifyLock, Pause, Quality, Reading, Sample,
+    Cost, Counts, Evidence, JobState, Lease, LockedRows, NotifyLock, Pause, Quality, Reading, Sample,
     Session as Listed, TableLock, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
@@ -383,7 +383,8 @@ fn read_counts(
     at: DateTime<Utc>,
 ) -> Counts {
     let hides_rows = row_security.current() == Some(&true);
-    let skips = |part| queue.skips_jobs() && !matches!(part, Part::Scheduled | Part::Failed);
+    let skips =
+        |part| queue.skips_jobs() && !matches!(part, Part::Scheduled | Part::Failed | Part::Cancelled);
     let read =
         |part: Part, count: fn(&CappedCounts) -> Option<(u64, bool)>| match answer.as_ref().map(count) {
             Ok(Some((n, capped))) if capped || hides_rows || skips(part) => Reading::at_least(n, at),
@@ -394,7 +395,12 @@ fn read_counts(
             }
             Err(e) => Reading::unknown(e.trouble()),
         };
+    let optional = |state, reading: Reading<u64>, last: &Option<Reading<u64>>| {
+        queue.has_state(state).then(|| reading.or_last(&last.clone().unwrap_or_default()))
+    };
     Counts {
+        cancelled: optional(JobState::Cancelled, read(Part::Cancelled, |c| c.cancelled), &last.cancelled),
+        blocked: optional(JobState::Blocked, read(Part::Blocked, |c| c.blocked), &last.blocked),
         ready: read(Part::Ready, |c| c.ready).or_last(&last.ready),
         scheduled: read(Part::Scheduled, |c| c.scheduled).or_last(&last.scheduled),
         running: read(Part::Running, |c| c.running).or_last(&last.running),
@@ -408,12 +414,13 @@ fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock:
         r.current().filter(|_| r.quality() == Quality::Exact).and_then(|n| i64::try_from(*n).ok())
     };
     let left = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
+    let left = left.into_iter().chain(counts.optional().map(|(_, count)| count));
     let arrived = match arrived {
         // Arrivals come from the id's sequence, which a standby sees only in steps of 32.
         Ok(_) if clock.in_recovery => Err(standby::only_primary_knows()),
         other => other.map_err(|e| e.trouble()),
     };
-    JobCounts { at: clock.now, arrived, left: left.into_iter().map(exact).sum() }
+    JobCounts { at: clock.now, arrived, left: left.map(exact).sum() }
 }
 
 fn build_sample(

@@ -19,7 +19,7 @@ pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
 pub(super) struct JobCounts {
     pub at: DateTime<Utc>,
     pub arrived: Result<Option<i64>, Trouble>,
-    /// Sum of the ready, scheduled, running and failed jobs, if all counts are exact.
+    /// Sum of the jobs in all states but done, if all counts are exact.
     pub left: Option<i64>,
 }
 

@@ -358,11 +358,17 @@ async fn read_queue(
             ..last.clone()
         }
     };
-    let (running, ready, scheduled, failed, others) = join!(
+    let optional = async |state| match queue.has_state(state) {
+        true => reading(queue.by_type(session, state, limit).await, now).or_last(last.jobs_in(state)),
+        false => Reading::default(),
+    };
+    let (running, ready, scheduled, failed, cancelled, blocked, others) = join!(
         queue.by_type(session, JobState::Running, limit),
         queue.by_type(session, JobState::Ready, limit),
         queue.by_type(session, JobState::Scheduled, limit),
         queue.by_type(session, JobState::Failed, limit),
+        optional(JobState::Cancelled),
+        optional(JobState::Blocked),
         others,
     );
     let mut backlog = Backlog {
@@ -371,6 +377,8 @@ async fn read_queue(
         scheduled: reading(scheduled, now).or_last(&last.scheduled),
         running: reading(running, now).or_last(&last.running),
         failed: reading(failed, now).or_last(&last.failed),
+        cancelled,
+        blocked,
         ..others
     };
     if clock.in_recovery {

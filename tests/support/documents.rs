@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use pgwake::config::Keymap;
 use pgwake::config::keys::Scope;
 use pgwake::export::metrics::FAMILIES;
-use pgwake::model::{Fencing, JobAction};
-use pgwake::queue::profile::{ActionSql, Library, Profile, all_builtin};
+use pgwake::model::{Fencing, JobAction, JobState};
+use pgwake::queue::profile::{ActionCase, ActionSql, Compared, Library, Profile, all_builtin};
 
 /// The table of keys, with the names that the configuration file uses.
 pub fn keys(keys: &Keymap) -> String {
@@ -58,7 +58,6 @@ pub fn libraries() -> String {
             (None, Some(_)) => "a computed channel".to_owned(),
             (None, None) => "—".to_owned(),
         };
-        let mark = |action: &ActionSql| if action.is_offered() { "✔" } else { "—" };
         out.push_str(&format!(
             "| [{}](#{}) | `{}` | {} | `{}` | {} | {channel} | {} | {} | {} | {} | {} |\n",
             l.library,
@@ -67,7 +66,7 @@ pub fn libraries() -> String {
             l.version.as_ref().map_or_else(|| "a copy of its table".to_owned(), |v| format!("version {v}")),
             p.table,
             lease_end(l),
-            late_result(p.fencing),
+            if l.late_result.is_some() { "see below" } else { late_result(p.fencing) },
             mark(&l.release),
             mark(&l.retry),
             mark(&l.give_up),
@@ -79,6 +78,11 @@ pub fn libraries() -> String {
          The other tables were made from the library's documentation.\n\
          * **Late result**: after a release, the old worker may still finish the job while a new one runs it. The column says \
          what the library does with that result.\n\
+         * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
+         \"read\" means that the statement was only compared with the library's source, and the preview says so. \
+         \"—\" means that the action isn't offered.\n\
+         * **Cancelled jobs** are counted apart from failed ones. They're retried only by id, or with `job retry --cancelled`.\n\
+         * **Blocked jobs** wait for something other than time. Run now doesn't start them.\n\
          * **Wake-ups**: pgwake counts them.\n\
          * **Indexes**: pgwake runs no slow query on a large table. It shows `—` instead of the number, and the index that would \
          help. Each section below lists these indexes.\n",
@@ -86,13 +90,21 @@ pub fn libraries() -> String {
     for (p, l) in &libraries {
         out.push_str(&format!("\n## {}\n\n", l.library));
         for action in JobAction::ALL {
-            let (name, action) = (action.word(), l.action(action));
-            let text = match (&action.effect, &action.refuse) {
-                (_, Some(why)) => format!("not available: {why}."),
-                (Some(effect), None) => effect.clone(),
-                (None, None) => "not available.".to_owned(),
-            };
-            out.push_str(&format!("* **{}{}**: {text}\n", name[..1].to_uppercase(), &name[1..]));
+            out.push_str(&describe_action(action.word(), l.action(action)));
+        }
+        for (state, case, name) in [
+            (JobState::Cancelled, ActionCase::RetryCancelled, "retry a cancelled job"),
+            (JobState::Blocked, ActionCase::GiveUpBlocked, "give up a blocked job"),
+        ] {
+            if !l.sources(state).is_empty() && l.case(case) != l.action(case.action()) {
+                out.push_str(&describe_action(name, l.case(case)));
+            }
+        }
+        if let Some(version) = &l.source_version {
+            out.push_str(&format!("* The actions were compared with the source of version {version}.\n"));
+        }
+        if let Some(warning) = &l.late_result {
+            out.push_str(&format!("* {warning}\n"));
         }
         for (state, why) in &l.unknown {
             out.push_str(&format!("* pgwake doesn't show {} jobs: {why}.\n", state.word()));
@@ -119,6 +131,28 @@ pub fn libraries() -> String {
 
 /// The last line of a page that nobody should edit by hand.
 const GENERATED: &str = "\n<!-- Generated. CONTRIBUTING.md says how. -->\n";
+
+/// How an action was compared with the library's own operation.
+fn mark(action: &ActionSql) -> &'static str {
+    match (action.is_offered(), action.compared) {
+        (false, _) => "—",
+        (true, Some(Compared::Running)) => "run",
+        (true, Some(Compared::Reading)) => "read",
+        (true, None) => "not compared",
+    }
+}
+
+/// A list item for an action: its effect and its exceptions, or why it isn't offered.
+fn describe_action(name: &str, action: &ActionSql) -> String {
+    let text = match (&action.effect, &action.refuse) {
+        (_, Some(why)) => format!("not available: {why}."),
+        (Some(effect), None) => effect.clone(),
+        (None, None) => "not available.".to_owned(),
+    };
+    let mut out = format!("* **{}{}**: {text}\n", name[..1].to_uppercase(), &name[1..]);
+    out.extend(action.skip.iter().map(|rule| format!("  * A job is left alone if {}.\n", rule.why)));
+    out
+}
 
 /// Describes when a library's leases end.
 fn lease_end(l: &Library) -> &'static str {

@@ -89,7 +89,12 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
                 .into(),
         );
     }
-    let job = |n: usize| ShownJob { id: n.to_string(), place: format!("(0,{n})"), version: "1 1".into() };
+    let job = |n: usize| ShownJob {
+        id: n.to_string(),
+        place: format!("(0,{n})"),
+        version: "1 1".into(),
+        state: None,
+    };
     preview.jobs = (1..=jobs).map(job).collect();
     preview
 }
@@ -139,8 +144,14 @@ pub fn quiet(second: u64) -> Sample {
     let mut s = Sample::empty("jobs", at);
     s.pass = second;
     let zero = || Reading::exact(0u64, at);
-    s.counts =
-        Counts { ready: zero(), scheduled: zero(), running: zero(), expired: zero(), failed: zero() };
+    s.counts = Counts {
+        ready: zero(),
+        scheduled: zero(),
+        running: zero(),
+        expired: zero(),
+        failed: zero(),
+        ..Counts::default()
+    };
     s.next_scheduled = Reading::exact(None, at);
     s.vitals = Vitals {
         oldest_ready: Reading::exact(None, at),
@@ -276,6 +287,8 @@ pub fn no_backlog(second: u64) -> Backlog {
         running: nothing(),
         failed: nothing(),
         done: nothing(),
+        cancelled: Reading::default(),
+        blocked: Reading::default(),
         causes: Reading::exact(Causes::default(), at),
         table: Reading::exact(
             TableFacts {
@@ -416,6 +429,7 @@ pub fn job_4700(second: u64, payload: bool) -> JobDetail {
         finished: None,
         error: Some("connection to smtp-1 refused\n  at send (mail.rs:41)".into()),
         place: None,
+        waits_for: None,
         payload: Payload {
             stored: Some(1_204),
             length: payload.then_some(9_812),
@@ -453,6 +467,7 @@ pub fn detail_of(id: &str, second: u64) -> JobDetail {
         finished: failed.then_some(at - TimeDelta::seconds(90)),
         error: row.error.clone(),
         place: None,
+        waits_for: None,
         payload: Payload { stored: Some(1_204), length: None, text: None },
         row,
     };
@@ -573,7 +588,14 @@ pub fn no_privilege() -> App {
         fn no<T>() -> Reading<T> {
             Reading::unknown(Trouble::NoPrivilege)
         }
-        s.counts = Counts { ready: no(), scheduled: no(), running: no(), expired: no(), failed: no() };
+        s.counts = Counts {
+            ready: no(),
+            scheduled: no(),
+            running: no(),
+            expired: no(),
+            failed: no(),
+            ..Counts::default()
+        };
         s.vitals.oldest_ready = no();
         s.vitals.claim_success = no();
         s.vitals.recovery_p95 = no();

@@ -136,6 +136,9 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
     ] {
         page.put_count("pgwake_jobs", "pgwake_jobs_capped", &[name, state], reading);
     }
+    for (state, reading) in s.counts.optional() {
+        page.put_count("pgwake_jobs", "pgwake_jobs_capped", &[name, state.word()], reading);
+    }
     page.put_count("pgwake_expired_leases", "pgwake_expired_leases_capped", &[name], &s.counts.expired);
 }
 

@@ -3,14 +3,15 @@
 //! Instead of naming columns, such a profile gives SQL expressions over `t`, a row of the job table. Quoted names,
 //! computed states, one table per state, and leases by heartbeat or advisory lock therefore need no special code. Any
 //! string may use placeholders: `{schema}` is the quoted schema, `{schema_name}` the schema escaped for a literal,
-//! `{table}` the qualified table, `{*}` the text matched by `*` in the table name, and `{now}` the server's time in the
-//! form that the table uses.
+//! `{schema_literal}` the quoted schema escaped for a literal, `{table}` the qualified table, `{*}` the text matched by
+//! `*` in the table name, and `{now}` the server's time in the form that the table uses.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::model::{Fencing, JobAction, JobState};
+use super::ActionSql;
+use crate::model::{Fencing, JobState};
 use crate::text::{clean, quote_literal};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +31,10 @@ pub struct Library {
     pub library: String,
     /// The library version whose client and worker the profile was tested with. `None`: based on documentation only.
     pub version: Option<String>,
+    /// The library version whose source the actions were compared with.
+    pub source_version: Option<String>,
+    /// A warning about late results, if `fencing` doesn't tell the whole story.
+    pub late_result: Option<String>,
     /// Exact names of columns that distinguish the library's table from other tables with the same name.
     #[serde(default)]
     pub has: Vec<String>,
@@ -52,6 +57,10 @@ pub struct Library {
     pub give_up: ActionSql,
     #[serde(default)]
     pub run_now: ActionSql,
+    /// Revives a cancelled job. `None`: `retry` does.
+    pub retry_cancelled: Option<ActionSql>,
+    /// Gives up a blocked job. `None`: `give_up` does.
+    pub give_up_blocked: Option<ActionSql>,
     /// Functions of the library that the actions call, with the types of their arguments.
     #[serde(default)]
     pub calls: Vec<String>,
@@ -93,6 +102,10 @@ pub struct JobSql {
     pub error: Option<String>,
     pub payload: Option<String>,
     pub key: Option<String>,
+    /// What a blocked job waits for, such as `its concurrency key mail`.
+    pub waits_for: Option<String>,
+    /// Whether a failed job was given up by a person, in a table that has no state for cancelled jobs.
+    pub given_up: Option<String>,
 }
 
 /// Rows of a state. A profile may give only the condition, or several sources if each has its own index.
@@ -107,6 +120,8 @@ pub struct RowSource {
     pub due: Option<String>,
     /// An indexed ORDER BY expression, oldest job first. Lists of failed and done jobs use it in reverse.
     pub order: Option<String>,
+    /// A condition on the catalog. Where it's false, the source is dropped.
+    pub only_if: Option<String>,
 }
 
 fn all_rows() -> String {
@@ -160,30 +175,6 @@ pub struct PausesSql {
     pub resume: String,
 }
 
-/// SQL of an action on a job, the way the library does it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ActionSql {
-    /// The SET list for an update of `t`. `g` is the row before the update.
-    pub set: Option<String>,
-    /// Instead of `set`: CTEs that read from `target g`. One must be named `freed` and return a row for each job.
-    #[serde(rename = "with")]
-    pub with_list: Option<String>,
-    pub effect: Option<String>,
-    pub refuse: Option<String>,
-}
-
-impl ActionSql {
-    pub fn is_offered(&self) -> bool {
-        self.refuse.is_none() && (self.set.is_some() || self.with_list.is_some())
-    }
-
-    pub fn refusal(&self) -> Option<String> {
-        let why = || self.refuse.clone().unwrap_or_else(|| "no safe way is known".to_owned());
-        (!self.is_offered()).then(why)
-    }
-}
-
 impl Library {
     /// The sources of a state's rows; empty if the library keeps no such rows.
     pub fn sources(&self, state: JobState) -> &[RowSource] {
@@ -193,15 +184,6 @@ impl Library {
     /// The payload of a wake-up sent by hand; `None` if workers expect it to name a job or a queue.
     pub fn manual_wake_payload(&self) -> Option<&str> {
         self.wake.as_deref().filter(|w| self.wake_on.is_none() && !w.contains("g."))
-    }
-
-    pub fn action(&self, action: JobAction) -> &ActionSql {
-        match action {
-            JobAction::Release => &self.release,
-            JobAction::Retry => &self.retry,
-            JobAction::GiveUp => &self.give_up,
-            JobAction::RunNow => &self.run_now,
-        }
     }
 
     /// The server's time in the form that the table uses.
@@ -225,7 +207,8 @@ impl Library {
         let state = match figure {
             "expired" | "leases" => "running",
             "oldest" => "ready",
-            "next" => "scheduled",
+            "next" | "blocked" => "scheduled",
+            "cancelled" => "failed",
             _ => figure,
         };
         self.index.get(figure).or_else(|| self.index.get(state))
@@ -244,24 +227,6 @@ impl Library {
         self.action_problem().or_else(|| self.state_problem())
     }
 
-    fn action_problem(&self) -> Option<String> {
-        for action in JobAction::ALL {
-            let (name, sql) = (action.word().replace(' ', "_"), self.action(action));
-            if sql.set.is_some() && sql.with_list.is_some() {
-                return Some(format!("{name}: use either set or with, not both"));
-            }
-            if sql.with_list.as_ref().is_some_and(|list| !list.contains("freed")) {
-                return Some(format!("{name}.with: one of its statements must be named freed"));
-            }
-            let sources = action.states().iter().flat_map(|s| self.sources(*s));
-            let tables: BTreeSet<_> = sources.map(|source| &source.from).collect();
-            if sql.is_offered() && tables.len() > 1 {
-                return Some(format!("{name}: its jobs must all come from one table"));
-            }
-        }
-        None
-    }
-
     fn state_problem(&self) -> Option<String> {
         JobState::ALL.into_iter().find_map(|state| {
             let (word, is_needed) = (state.word(), matches!(state, JobState::Ready | JobState::Running));
@@ -277,5 +242,15 @@ impl Library {
 }
 
 /// Keys of `[index]`: figures that may lack an index.
-const INDEXED: &[&str] =
-    &["ready", "scheduled", "running", "expired", "failed", "oldest", "next", "leases"];
+const INDEXED: &[&str] = &[
+    "ready",
+    "scheduled",
+    "running",
+    "expired",
+    "failed",
+    "cancelled",
+    "blocked",
+    "oldest",
+    "next",
+    "leases",
+];

@@ -6,9 +6,11 @@
 //! There are two forms. A plain profile names columns, and pgwake's workers can claim the table's jobs. The profile of a
 //! [`Library`] describes another library's tables in SQL, and only the library's own workers claim jobs.
 
+mod action;
 mod builtin;
 mod expr;
 mod library;
+mod only_if;
 mod parse;
 mod template;
 
@@ -16,9 +18,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::{Fencing, JobState};
 
+pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
 pub use builtin::{BUILTIN, all_builtin, builtin};
 pub use expr::MAX_EXPIRIES;
-pub use library::{ActionSql, JobSql, LeaseSql, Library, PausesSql, RowSource};
+pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub use parse::ProfileError;
 pub(in crate::queue) use template::JOB_ID;
 
@@ -96,6 +99,8 @@ pub struct States {
     pub running: String,
     pub done: String,
     pub failed: String,
+    /// Jobs that somebody cancelled. Giving up a job sets this state.
+    pub cancelled: Option<String>,
 }
 
 impl Profile {
@@ -136,12 +141,13 @@ impl Profile {
         self.has_lease() || self.library.is_some()
     }
 
-    /// The table's status value for a waiting, running or failed job. For a library's table, pgwake's own state name.
+    /// The table's status value for a waiting, running, failed or cancelled job. For a library's table, pgwake's own state name.
     pub fn word(&self, state: JobState) -> &str {
         match state {
             _ if self.library.is_some() => state.word(),
             JobState::Running => &self.states.running,
             JobState::Failed => &self.states.failed,
+            JobState::Cancelled => self.states.cancelled.as_ref().unwrap_or(&self.states.failed),
             _ => &self.states.ready,
         }
     }

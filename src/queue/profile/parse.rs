@@ -77,6 +77,15 @@ impl Profile {
             return Err("fencing: a table that pgwake's workers use needs token, holder-attempts or none"
                 .to_owned());
         }
+        let s = &self.states;
+        if s.cancelled
+            .as_ref()
+            .is_some_and(|state| [&s.ready, &s.running, &s.done, &s.failed].contains(&state))
+        {
+            return Err(
+                "states.cancelled: must differ from the other states; otherwise leave it out".to_owned()
+            );
+        }
         let c = &self.columns;
         if c.locked_until.is_some() != (c.locked_by.is_some() || c.lease_token.is_some()) {
             return Err("columns: a lease needs locked_until, and locked_by or lease_token".to_owned());

@@ -56,6 +56,7 @@ impl Library {
         let names = [
             ("{schema}", quote_ident(schema)),
             ("{schema_name}", schema.replace('\'', "''")),
+            ("{schema_literal}", quote_ident(schema).replace('\'', "''")),
             ("{table}", qualified(schema, table)),
             ("{*}", star.to_owned()),
             ("{now}", self.now()),

@@ -6,7 +6,7 @@
 use super::{ID, LibraryBuilder, NAME, Types};
 use crate::model::{JobAction, JobState};
 use crate::queue::missing_indexes::MissingFigures;
-use crate::queue::profile::{ActionSql, RowSource};
+use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::text::quote_literal;
 
 /// Number of leading characters of an error that are used to group failures by cause.
@@ -20,13 +20,13 @@ fn shown_job(id: &str, version: &str) -> String {
     format!("{id} as id, t.ctid::text as place, {version} as version")
 }
 
-/// Filters jobs by error. `jobs` selects [`shown_job`] and the error. Comparing errors is slow, so at most $1 rows are
+/// Filters jobs by error. `jobs` selects [`shown_job`], error and state. Comparing errors is slow, so at most $1 rows are
 /// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
 ///
 /// $4 substring of the error, $6 [`cause`] of the error. Either may be null.
 fn choose(jobs: &str) -> String {
     format!(
-        "select id, place, version, fits, n >= $1\nfrom (\n  select b.*, row_number() over () as n, coalesce(\n    \
+        "select id, place, version, fits, n >= $1, state\nfrom (\n  select b.*, row_number() over () as n, coalesce(\n    \
              ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)\n    \
              and ($6::text is null or {cause} = $6::text), false) as fits\n  \
          from (select * from (\n{jobs}\n  ) j limit $1) b\n) s\nwhere fits or n >= $1",
@@ -77,6 +77,25 @@ pub(super) fn group_by_cause(types: &Types, failed: &str) -> String {
     )
 }
 
+/// The index of the first condition that is true, or null.
+fn first_true<'a>(conditions: impl Iterator<Item = &'a String>) -> String {
+    let cases: Vec<String> =
+        conditions.enumerate().map(|(at, sql)| format!("when ({sql}) then {at}")).collect();
+    if cases.is_empty() { "null::int".to_owned() } else { format!("case {} end", cases.join(" ")) }
+}
+
+/// Two columns: the indexes of the first skip rule and the first outcome rule that match the job.
+fn matched_rules(action: &ActionSql) -> String {
+    let skip = first_true(action.skip.iter().map(|rule| &rule.when));
+    let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
+    format!("{skip} as pgwake_skip, {outcome} as pgwake_outcome")
+}
+
+/// Two arrays, with an item for each job in `pgwake_found` that a skip rule or else an outcome rule matches.
+const RULES: &str = "\
+array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
+       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)";
+
 impl LibraryBuilder<'_> {
     /// The version includes the lease token, because some libraries keep leases in a separate table, where a new lease
     /// doesn't change the job's row.
@@ -98,7 +117,8 @@ impl LibraryBuilder<'_> {
     }
 
     /// A CTE that records the changes in the audit table, if there is one.
-    fn note(&self, action: JobAction) -> String {
+    fn note(&self, case: ActionCase) -> String {
+        let action = case.action();
         let (has_table, columns, values) = match action {
             JobAction::Release => (
                 self.types.audit,
@@ -115,14 +135,14 @@ impl LibraryBuilder<'_> {
                 format!(
                     "$6, {}, $5, $7, $8, g.pgwake_id, g.pgwake_kind, {}, g.pgwake_due, g.pgwake_attempts",
                     quote_literal(action.word()),
-                    quote_literal(action.states().first().map_or("", |state| self.p.word(*state))),
+                    quote_literal(case.states().next().map_or("", |state| self.p.word(state))),
                 ),
             ),
         };
         if !has_table {
             return String::new();
         }
-        let changed = match self.l.action(action).set {
+        let changed = match self.l.case(case).set {
             Some(_) => "g.pgwake_id in (select id from freed)",
             None => "exists (select from freed)",
         };
@@ -138,7 +158,8 @@ impl LibraryBuilder<'_> {
             (Some(channel), Some(payload)) if action.wakes() => format!(
                 "woke as (\n  select pg_notify(w.channel, w.payload) from (\n    \
                    select ({channel})::text as channel, min(({payload})::text) as payload\n    \
-                   from target g where exists (select from freed) group by 1, g.pgwake_queue\n  ) w where $4::bool\n)",
+                   from target g where exists (select from freed) and g.pgwake_outcome is null\n    \
+                   group by 1, g.pgwake_queue\n  ) w where $4::bool\n)",
             ),
             _ => "woke as (select 1 where false)".to_owned(),
         }
@@ -146,29 +167,24 @@ impl LibraryBuilder<'_> {
 
     /// $1 ctids and $2 versions of the jobs, $3 whether to release unexpired leases, $4 whether to send a wake-up. For
     /// the audit: $5 how, $6 operator, $7 reason, $8 queue. Returns three counts: jobs changed, jobs that were still as
-    /// shown and not locked, and wake-ups sent.
-    ///
-    /// The versions identify the jobs. The ctids only speed up the lookup: they aren't unique across partitions.
-    ///
-    /// The state condition is wrapped in COALESCE so that no partial index matches it. With stale statistics, the
-    /// planner would prefer such an index to a TID scan and read every job in that state.
-    pub(super) fn change(&self, action: JobAction) -> String {
-        let sql = self.l.action(action);
-        let sources: Vec<&RowSource> = action.states().iter().flat_map(|s| self.l.sources(*s)).collect();
-        let Some(first) = sources.first().filter(|_| sql.is_offered()) else { return String::new() };
-        let conditions: Vec<String> = sources.iter().map(|s| format!("({})", s.condition)).collect();
-        let source = RowSource { condition: conditions.join(" or "), ..(*first).clone() };
+    /// shown and not locked, and wake-ups sent. [`RULES`] follow.
+    pub(super) fn change(&self, case: ActionCase) -> String {
+        let (action, sql) = (case.action(), self.l.case(case));
+        let Some(shown) = self.shown_rows(case) else { return String::new() };
         let also = match action {
             JobAction::Release => format!(" and ($3::bool or {})", self.is_expired()),
             _ => String::new(),
         };
         format!(
-            "with target as materialized (\n  \
+            "with pgwake_found as materialized (\n  \
                select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, ({holder})::text as pgwake_holder,\n         \
-                 {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue\n  \
-               from {from}\n  where t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])\n    and coalesce({is}, false){also}\n  for update of t skip locked\n\
+                 {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
+                 {rules}\n  \
+               from {shown}{also}\n  for update of t skip locked\n\
+             ), target as materialized (\n  select * from pgwake_found where pgwake_skip is null\n\
              ), {apply}{note}, {woke}\n\
-             select (select count(*) from freed), (select count(*) from target), (select count(*) from woke) where {path}",
+             select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),\n       \
+             {RULES}\nwhere {path}",
             path = self.library_path(),
             id = self.id(),
             token = self.token(),
@@ -178,13 +194,40 @@ impl LibraryBuilder<'_> {
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             kind = self.kind(),
             queue = self.queue(),
+            rules = matched_rules(sql),
+            apply = self.apply(sql),
+            note = self.note(case),
+            woke = self.wake(action),
+        )
+    }
+
+    /// $1 ctids and $2 versions of the jobs. Returns [`RULES`], and changes nothing. Empty if the action has no rules.
+    pub(super) fn foresee(&self, case: ActionCase) -> String {
+        let sql = self.l.case(case);
+        let has_rules = !sql.skip.is_empty() || !sql.outcomes.is_empty();
+        let Some(shown) = self.shown_rows(case).filter(|_| has_rules) else { return String::new() };
+        let rules = matched_rules(sql);
+        format!("with pgwake_found as materialized (\n  select {rules}\n  from {shown}\n)\nselect {RULES}")
+    }
+
+    /// FROM and WHERE for the jobs with ctids $1 and versions $2. `None` if the case isn't offered.
+    ///
+    /// The versions identify the jobs. The ctids only speed up the lookup: they aren't unique across partitions.
+    ///
+    /// The state condition is wrapped in COALESCE so that no partial index matches it. With stale statistics, the
+    /// planner would prefer such an index to a TID scan and read every job in that state.
+    fn shown_rows(&self, case: ActionCase) -> Option<String> {
+        let first = self.l.case_sources(case).next().filter(|_| self.l.case(case).is_offered())?;
+        let conditions: Vec<String> =
+            self.l.case_sources(case).map(|s| format!("({})", s.condition)).collect();
+        let source = RowSource { condition: conditions.join(" or "), ..first.clone() };
+        Some(format!(
+            "{from}\n  where t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])\n    \
+             and coalesce({is}, false)",
             from = self.from(&source),
             version = self.version(),
             is = self.is(&source),
-            apply = self.apply(sql),
-            note = self.note(action),
-            woke = self.wake(action),
-        )
+        ))
     }
 
     /// $1 id.
@@ -203,18 +246,32 @@ impl LibraryBuilder<'_> {
         format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
     }
 
-    /// Finds the jobs for a bulk action. $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in
-    /// [`choose`], $7 whether unexpired leases match.
-    pub(super) fn matching(&self, action: JobAction, missing: &MissingFigures) -> String {
-        if !self.l.action(action).is_offered() {
+    /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled jobs are found even if they
+    /// can't be retried, because the preview counts them.
+    pub(super) fn matching(&self, case: ActionCase, missing: &MissingFigures) -> String {
+        if !self.l.case(case).is_offered() && case != ActionCase::RetryCancelled {
             return String::new();
         }
-        let (since, mut also) = match action {
-            JobAction::Release => {
-                (&self.l.lease.until, format!(" and ($7::bool or {})", self.is_expired()))
-            }
-            _ => (&self.l.job.run_at, String::new()),
+        let also = match (case, &self.l.job.given_up) {
+            (ActionCase::Release, _) => format!(" and ($7::bool or {})", self.is_expired()),
+            (ActionCase::Retry, Some(given_up)) => format!(" and ({given_up}) is not true"),
+            _ => String::new(),
         };
+        self.matching_where(case, also, missing)
+    }
+
+    /// Finds the failed jobs that a person gave up.
+    pub(super) fn match_given_up(&self, missing: &MissingFigures) -> String {
+        let given_up = self.l.job.given_up.as_ref().filter(|_| self.l.retry.is_offered());
+        given_up.map_or_else(String::new, |given_up| {
+            self.matching_where(ActionCase::Retry, format!(" and ({given_up})"), missing)
+        })
+    }
+
+    /// $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether unexpired
+    /// leases match. `also` adds conditions.
+    fn matching_where(&self, case: ActionCase, mut also: String, missing: &MissingFigures) -> String {
+        let since = if case == ActionCase::Release { &self.l.lease.until } else { &self.l.job.run_at };
         let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
         let only = self.kind_alone();
         also += &format!(
@@ -222,21 +279,23 @@ impl LibraryBuilder<'_> {
              and ($3::text[] is null or ({holder})::text = any ($3::text[]))\n       \
              and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))"
         );
-        let select = |state: &JobState| {
-            self.select_each(*state, "\nunion all\n", |source| {
+        let select = |state: JobState| {
+            self.select_each(state, "\nunion all\n", |source| {
                 let order = match &source.order {
                     Some(order) => format!(" order by {order}"),
-                    None => self.order_by(source, *state, missing),
+                    None => self.order_by(source, state, missing),
                 };
                 format!(
-                    "    (select {shown}, ({error})::text as error\n     from {rows}{also}{order} limit $1)",
+                    "    (select {shown}, ({error})::text as error, '{word}'::text as state\n     \
+                     from {rows}{also}{order} limit $1)",
+                    word = state.word(),
                     shown = shown_job(&self.types.excerpt(&self.id(), ID), &self.version()),
                     error = self.l.job.error.as_deref().unwrap_or("null"),
                     rows = self.rows(source),
                 )
             })
         };
-        let all: Vec<String> = action.states().iter().map(select).filter(|s| !s.is_empty()).collect();
+        let all: Vec<String> = case.states().map(select).filter(|s| !s.is_empty()).collect();
         if all.is_empty() { String::new() } else { choose(&all.join("\nunion all\n")) }
     }
 }

@@ -6,11 +6,11 @@
 
 use super::job_actions::{group_by_cause, group_by_type, matches_query};
 use super::{ID, NAME, Statements, Types, USUAL_PATH};
-use crate::model::{JobAction, JobState};
+use crate::model::JobState;
 use crate::postgres::raw_text;
 use crate::queue::inspect::{ERROR, PAYLOAD};
 use crate::queue::missing_indexes::{MissingFigures, Part};
-use crate::queue::profile::{Library, Profile, RowSource};
+use crate::queue::profile::{ActionCase, Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
 
 /// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
@@ -35,8 +35,10 @@ impl LibraryBuilder<'_> {
             next_scheduled: self.edge(JobState::Scheduled, missing.has(Part::Next)),
             leases: self.leases(missing),
             locked_rows: self.locked_rows(missing),
-            change: JobAction::ALL.map(|action| self.change(action)),
-            matching: JobAction::ALL.map(|action| self.matching(action, missing)),
+            change: ActionCase::ALL.map(|case| self.change(case)),
+            foresee: ActionCase::ALL.map(|case| self.foresee(case)),
+            matching: ActionCase::ALL.map(|case| self.matching(case, missing)),
+            match_given_up: self.match_given_up(missing),
             find_to_change: self.find_to_change(),
             claimable: self.claimable(missing),
             by_type: JobState::ALL.map(|state| self.by_type(state, missing)),
@@ -66,6 +68,8 @@ impl LibraryBuilder<'_> {
             (Part::Next, self.edge(JobState::Scheduled, false)),
             (Part::Leases, self.leases(&all)),
         ];
+        let optional = OPTIONAL.into_iter().filter(|(_, state)| !self.l.sources(*state).is_empty());
+        out.extend(optional.map(|(figure, state)| (figure, count(state))));
         out.extend(ORDERED.map(|(figure, state)| {
             let unioned = self.select_each(state, "\nunion all\n", |source| {
                 let order = self.order_by(source, state, &all);
@@ -234,7 +238,8 @@ impl LibraryBuilder<'_> {
         format!("select count(*) filter (where over), count(*) >= $1 from ({running}) held")
     }
 
-    /// Ready, scheduled, running, expired and failed jobs, and whether more are running than were checked for expiry.
+    /// Ready, scheduled, running, expired, failed, cancelled and blocked jobs, the execution time, and whether more are
+    /// running than were checked for expiry.
     fn counts(&self, missing: &MissingFigures) -> String {
         let each = |figure, state| {
             if missing.has(figure) { "null::int8".to_owned() } else { self.count(state) }
@@ -244,8 +249,13 @@ impl LibraryBuilder<'_> {
         } else {
             ("e.n", "e.more", format!("\nfrom ({}) e(n, more)", self.expired()))
         };
+        let [cancelled, blocked] = OPTIONAL.map(|(figure, state)| match self.l.sources(state) {
+            [] => "null::int8".to_owned(),
+            _ => each(figure, state),
+        });
         format!(
-            "select {},\n       {},\n       {},\n       {expired},\n       {},\n       {TOOK},\n       {more}{from}",
+            "select {},\n       {},\n       {},\n       {expired},\n       {},\n       \
+             {cancelled},\n       {blocked},\n       {TOOK},\n       {more}{from}",
             each(Part::Ready, JobState::Ready),
             each(Part::Scheduled, JobState::Scheduled),
             each(Part::Running, JobState::Running),
@@ -371,7 +381,10 @@ impl LibraryBuilder<'_> {
             JobState::Running => {
                 self.l.lease.order.as_ref().map_or_else(String::new, |o| format!(" order by {o}"))
             }
-            JobState::Failed | JobState::Done => {
+            JobState::Blocked => {
+                source.order.as_ref().map_or_else(String::new, |o| format!(" order by {o}"))
+            }
+            JobState::Failed | JobState::Done | JobState::Cancelled => {
                 source.order.as_ref().map_or_else(String::new, |o| format!(" order by {o} desc"))
             }
         }
@@ -456,8 +469,10 @@ impl LibraryBuilder<'_> {
                 format!("(select {id} from {rows} and $1 in ({kind}, {only}){order} limit 1)")
             })
         };
-        let states = [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];
-        let firsts = states.map(first).into_iter().filter(|sql| !sql.is_empty());
+        let usual = [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];
+        let optional = [JobState::Blocked, JobState::Cancelled].into_iter();
+        let states = usual.into_iter().chain(optional.filter(|state| !missing.lacks_state(*state)));
+        let firsts = states.map(first).filter(|sql| !sql.is_empty());
         format!("{} limit 1", firsts.collect::<Vec<_>>().join("\nunion all\n"))
     }
 
@@ -531,7 +546,9 @@ impl LibraryBuilder<'_> {
         };
         format!(
             "pgwake_state as state, {listed}, {status} as status, {key} as key, {created} as created, {finished} as finished, \
-             case when pgwake_state = 'running' then {until} end as until, {payload}, {run_at} as run_at, {started} as started",
+             case when pgwake_state = 'running' then {until} end as until, {payload}, {run_at} as run_at, {started} as started, \
+             case when pgwake_state = 'blocked' then {waits_for} end as waits_for",
+            waits_for = self.text(j.waits_for.as_ref(), NAME),
             listed = self.listed(
                 &self.types.excerpt(&self.kind(), NAME),
                 &self.finite(Some(&self.l.job.run_at)),
@@ -557,6 +574,10 @@ impl LibraryBuilder<'_> {
         lockers_of(&format!("select t.xmax as x from {rows}{order} limit $1"))
     }
 }
+
+/// States that only some queues have. Where a queue lacks one, its count is null rather than 0.
+const OPTIONAL: [(Part, JobState); 2] =
+    [(Part::Cancelled, JobState::Cancelled), (Part::Blocked, JobState::Blocked)];
 
 /// States whose jobs are listed in order only if an index has that order.
 const ORDERED: [(Part, JobState); 2] =

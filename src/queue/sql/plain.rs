@@ -8,10 +8,13 @@ use super::library::lockers_of;
 use super::{Builder, MAX_ATTEMPTS};
 use crate::model::{JobAction, JobState};
 use crate::queue::profile::{ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
-use crate::text::quote_ident;
+use crate::text::{quote_ident, quote_literal};
 
 /// Number of characters of the previous error that are kept when an operator gives up on a job.
 const BEFORE: u32 = 2000;
+
+/// The start of the error of a job that an operator gave up.
+const GIVEN_UP: &str = "given up by ";
 
 impl Builder<'_> {
     pub(super) fn as_library(&self) -> Library {
@@ -20,6 +23,17 @@ impl Builder<'_> {
         let whole = |name: &Option<String>| name.as_ref().map(|_| self.types.whole(p, name.as_ref()));
         let (id, run_at) = (p.id(), p.run_at());
         let rows = |condition, order| vec![RowSource { condition, order, ..RowSource::default() }];
+        let mut states = BTreeMap::from([
+            (JobState::Scheduled, rows(format!("{} and {run_at} > now()", p.is_ready()), None)),
+            (JobState::Ready, rows(format!("{} and {run_at} <= now()", p.is_ready()), None)),
+            (JobState::Running, rows(p.is_running(), None)),
+            (JobState::Failed, rows(p.is_failed(), Some(p.id()))),
+            (JobState::Done, rows(p.is_done(), Some(p.id()))),
+        ]);
+        if let Some(cancelled) = &p.states.cancelled {
+            let is_cancelled = format!("{} = {}", p.status(), quote_literal(cancelled));
+            states.insert(JobState::Cancelled, rows(is_cancelled, Some(p.id())));
+        }
         Library {
             job: JobSql {
                 by_id: format!("{id} = {JOB_ID}::{}", self.types.id),
@@ -37,14 +51,10 @@ impl Builder<'_> {
                 key: column(&c.key),
                 run_at: run_at.clone(),
                 id: id.clone(),
+                waits_for: None,
+                given_up: self.is_given_up(),
             },
-            states: BTreeMap::from([
-                (JobState::Scheduled, rows(format!("{} and {run_at} > now()", p.is_ready()), None)),
-                (JobState::Ready, rows(format!("{} and {run_at} <= now()", p.is_ready()), None)),
-                (JobState::Running, rows(p.is_running(), None)),
-                (JobState::Failed, rows(p.is_failed(), Some(p.id()))),
-                (JobState::Done, rows(p.is_done(), Some(p.id()))),
-            ]),
+            states,
             lease: LeaseSql {
                 holder: column(&c.locked_by).unwrap_or_else(|| "null".to_owned()),
                 until: column(&c.locked_until).unwrap_or_else(|| "null::timestamptz".to_owned()),
@@ -60,6 +70,16 @@ impl Builder<'_> {
             wake: Some("'ready'".to_owned()),
             ..Library::default()
         }
+    }
+
+    /// Whether a job in the failed state was stopped on purpose. `None` if its row doesn't show that.
+    fn is_given_up(&self) -> Option<String> {
+        let p = self.p;
+        if ["cancelled", "canceled"].iter().any(|word| p.states.failed.eq_ignore_ascii_case(word)) {
+            return Some("true".to_owned());
+        }
+        let error = p.columns.last_error.as_ref()?;
+        Some(format!("{}::text like '{GIVEN_UP}%'", p.t(error)))
     }
 
     fn action(&self, action: JobAction) -> ActionSql {
@@ -82,12 +102,13 @@ impl Builder<'_> {
                 "It becomes ready and due now. If its attempts are used up, one more is allowed."
             }
             JobAction::Retry => "It becomes ready and due now.",
+            JobAction::GiveUp if s.cancelled.is_some() => "It is marked cancelled and won't run again.",
             JobAction::GiveUp if c.last_error.is_some() => {
                 "It is marked failed and won't run again. Your name and reason are put in front of its error."
             }
             JobAction::GiveUp => {
                 "It is marked failed and won't run again. The table has no column for errors, so only the audit \
-                 records why."
+                 records why, and a retry of all failed jobs includes it."
             }
             JobAction::RunNow => "It becomes due now. A worker runs it when its turn comes.",
         };
@@ -95,7 +116,7 @@ impl Builder<'_> {
             set: Some(self.set_list(action)),
             effect: Some(effect.to_owned()),
             refuse,
-            with_list: None,
+            ..ActionSql::default()
         }
     }
 
@@ -134,11 +155,11 @@ impl Builder<'_> {
                 set.extend(self.set(c.expiries.as_ref(), "0"));
             }
             JobAction::GiveUp => {
-                set.push(status(&p.states.failed));
+                set.push(status(p.word(JobState::Cancelled)));
                 if let Some(error) = &c.last_error {
                     let error = p.t(error);
                     let why = format!(
-                        "'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\\nbefore: ' || left({error}::text, {BEFORE}), '')"
+                        "'{GIVEN_UP}' || $6::text || ': ' || $7::text || coalesce(E'\\nbefore: ' || left({error}::text, {BEFORE}), '')"
                     );
                     set.extend(self.set(c.last_error.as_ref(), &why));
                 }

@@ -68,7 +68,9 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
         let text = format!(" · times of the last {} done", counted(done.seen, "job"));
         pieces.push(ui.piece(text, Role::Dim));
     }
-    let unread = COUNTED.iter().filter_map(|s| Some((s, b.jobs_in(*s).trouble()?)));
+    let optional =
+        [JobState::Blocked, JobState::Cancelled].into_iter().filter(|s| !b.jobs_in(*s).is_unread());
+    let unread = COUNTED.into_iter().chain(optional).filter_map(|s| Some((s, b.jobs_in(s).trouble()?)));
     let mut problems: Vec<String> = unread.map(|(s, why)| format!("{}: {why}", s.word())).collect();
     problems.extend(table_problems(b));
     pieces.extend(problems.into_iter().map(|text| ui.piece(format!(" · {text}"), Role::Warn)));
@@ -96,16 +98,16 @@ fn table_problems(b: &Backlog) -> Vec<String> {
 fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Piece>> {
     let is_old = backlog_age(ui).is_some_and(|(_, is_old)| is_old);
     let role = if is_old { Role::Dim } else { Role::Text };
-    let jobs = |state: usize, cells: usize| {
-        let reading = b.jobs_in(COUNTED[state]);
+    let jobs = |state: JobState, found: Option<u64>, cells: usize| {
+        let reading = b.jobs_in(state);
         let Some(counted) = reading.value() else {
             return grid::right_cell(ui, "—", cells, Role::Unknown);
         };
         let mark = if counted.more { "≥" } else { "" };
-        let n = line.jobs[state].unwrap_or(0);
+        let n = found.unwrap_or(0);
         let role = match (n, reading.is_current()) {
             (0, _) | (_, false) => Role::Dim,
-            _ if COUNTED[state] == JobState::Failed && !is_old => Role::Warn,
+            _ if state == JobState::Failed && !is_old => Role::Warn,
             _ => role,
         };
         grid::right_cell(ui, &format!("{mark}{}", count(n)), cells, role)
@@ -124,15 +126,17 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
     vec![
         grid::text_cell(ui, if kind.is_empty() { "(no type)" } else { kind }, w[0], role),
         grid::text_cell(ui, queue.unwrap_or("—"), w[1], role),
-        jobs(0, w[2]),
+        jobs(JobState::Ready, line.jobs[0], w[2]),
         grid::right_cell(ui, &oldest, w[3], oldest_role),
-        jobs(2, w[4]),
-        jobs(3, w[5]),
-        jobs(1, w[6]),
-        time(line.times.wait.p50, w[7]),
-        time(line.times.wait.p95, w[8]),
-        time(line.times.run.p50, w[9]),
-        time(line.times.run.p95, w[10]),
+        jobs(JobState::Running, line.jobs[2], w[4]),
+        jobs(JobState::Failed, line.jobs[3], w[5]),
+        jobs(JobState::Scheduled, line.jobs[1], w[6]),
+        jobs(JobState::Blocked, line.blocked, w[7]),
+        jobs(JobState::Cancelled, line.cancelled, w[8]),
+        time(line.times.wait.p50, w[9]),
+        time(line.times.wait.p95, w[10]),
+        time(line.times.run.p50, w[11]),
+        time(line.times.run.p95, w[12]),
     ]
 }
 
@@ -168,6 +172,11 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     {
         let jobs = format_reading(ui, failed, |n| counted(*n, "job"));
         title.push(ui.piece(format!(" · {}", jobs.value), jobs.role));
+    }
+    let cancelled = ui.app.sample().and_then(|s| s.counts.cancelled.as_ref());
+    if let Some(cancelled) = cancelled.filter(|jobs| jobs.value().is_some_and(|n| *n > 0)) {
+        let jobs = format_reading(ui, cancelled, |n| count(*n));
+        title.push(ui.piece(format!(" · not counting {} cancelled", jobs.value), Role::Dim));
     }
     let causes = ui.app.backlog().map(|b| &b.causes);
     if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.more) {
@@ -248,6 +257,8 @@ pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> 
         Some(JobState::Scheduled) => ("○", "scheduled", Role::Dim),
         Some(JobState::Failed) => ("✖", "failed", Role::Warn),
         Some(JobState::Done) => ("✔", "done", Role::Dim),
+        Some(JobState::Cancelled) => ("✖", "cancelled", Role::Dim),
+        Some(JobState::Blocked) => ("○", "blocked", Role::Text),
         None => ("?", "unknown", Role::Unknown),
     };
     ui.piece(format!("{mark} {word}"), role)
@@ -260,7 +271,9 @@ fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
     let now = read_at.filter(|_| running).unwrap_or_else(|| ui.app.live_server_now(ui.now));
     let left = job.due.map(|due| (due - now).as_seconds_f64());
     let due = match (job.state, left) {
-        (Some(JobState::Failed | JobState::Done), _) => "—".to_owned(),
+        (Some(JobState::Failed | JobState::Done | JobState::Cancelled | JobState::Blocked), _) => {
+            "—".to_owned()
+        }
         (_, None) => "never".to_owned(),
         (_, Some(s)) if s > 0.0 && running => format!("{} left", whole_seconds(s)),
         (_, Some(s)) if s > 0.0 => format!("in {}", whole_seconds(s)),

@@ -205,6 +205,8 @@ pub struct TypeLine {
     pub named_queue: Option<String>,
     /// Number of jobs in each state of [`COUNTED`]. `None`: no jobs found.
     pub jobs: [Option<u64>; 4],
+    pub blocked: Option<u64>,
+    pub cancelled: Option<u64>,
     /// Seconds since the oldest ready job became due.
     pub oldest: Option<f64>,
     pub times: JobTimes,
@@ -218,7 +220,8 @@ const FEW: u64 = 16;
 pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
     let mut lines: Vec<TypeLine> = Vec::new();
     let mut at = std::collections::HashMap::new();
-    for (column, state) in COUNTED.into_iter().chain([JobState::Done]).enumerate() {
+    let others = [JobState::Done, JobState::Blocked, JobState::Cancelled];
+    for (column, state) in COUNTED.into_iter().chain(others).enumerate() {
         let Some(looked) = backlog.jobs_in(state).value() else { continue };
         for t in &looked.types {
             let i = *at.entry(t.key.as_str()).or_insert_with(|| {
@@ -227,6 +230,8 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
                     job_type: t.job_type.clone(),
                     named_queue: t.named_queue.clone(),
                     jobs: [None; 4],
+                    blocked: None,
+                    cancelled: None,
                     oldest: None,
                     times: JobTimes::default(),
                 });
@@ -236,8 +241,11 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
             if let Some(jobs) = line.jobs.get_mut(column) {
                 *jobs = Some(t.jobs);
             }
-            if state == JobState::Ready {
-                line.oldest = t.edge;
+            match state {
+                JobState::Ready => line.oldest = t.edge,
+                JobState::Blocked => line.blocked = Some(t.jobs),
+                JobState::Cancelled => line.cancelled = Some(t.jobs),
+                _ => {}
             }
             line.times = t.times.unwrap_or(line.times);
         }

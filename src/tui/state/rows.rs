@@ -30,6 +30,8 @@ impl Row for TypeLine {
         fixed("running", 7, true, 2).by(|t| number(t.jobs[2]? as f64)),
         fixed("failed", 6, true, 1).by(|t| number(t.jobs[3]? as f64)),
         fixed("scheduled", 9, true, 4).by(|t| number(t.jobs[1]? as f64)),
+        fixed("blocked", 7, true, 2).by(|t| number(t.blocked? as f64)),
+        fixed("cancelled", 9, true, 3).by(|t| number(t.cancelled? as f64)),
         fixed("wait p50", 8, true, 5).by(|t| number(t.times.wait.p50?)),
         fixed("wait p95", 8, true, 3).by(|t| number(t.times.wait.p95?)),
         fixed("run p50", 8, true, 5).by(|t| number(t.times.run.p50?)),

@@ -31,6 +31,8 @@ fn compare_texts(a: &str, b: &str) -> Ordering {
 
 /// Column that only exists if the table contains several named queues.
 pub const QUEUE: &str = "queue";
+/// Headers of the columns that are shown only while a row has a value for them.
+pub(crate) const ON_DEMAND: [&str; 3] = [QUEUE, "blocked", "cancelled"];
 
 /// A column of a list with rows of type `R`.
 pub struct Column<R: 'static> {
@@ -93,7 +95,10 @@ impl Table {
         self.total = shown.len();
         let is_used = |value: &fn(&R) -> Option<Value>| shown.iter().any(|(_, row)| value(row).is_some());
         let head = |column: &Column<R>| {
-            column.value.filter(|value| column.head != QUEUE || is_used(value)).map(|_| column.head)
+            column
+                .value
+                .filter(|value| !ON_DEMAND.contains(&column.head) || is_used(value))
+                .map(|_| column.head)
         };
         self.heads = R::COLUMNS.iter().map(head).collect();
         shown.retain(|(_, row)| {

@@ -57,12 +57,15 @@ pub(in crate::tui) fn draw_waiting(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         title.push(ui.piece(format!(" · {}", ready.value), ready.role));
         let scheduled =
             s.counts.scheduled.value().filter(|n| **n > 0).map(|n| format!("{} scheduled", count(*n)));
+        let blocked = s.counts.blocked.as_ref().filter(|jobs| jobs.value().is_some_and(|n| *n > 0));
+        let blocked =
+            blocked.map(|jobs| format!("{} blocked", format_reading(ui, jobs, format_count(jobs)).value));
         let oldest =
             s.vitals.oldest_ready.current().copied().flatten().map(|s| format!("oldest {}", age(s)));
         let types = ui.app.types().into_iter().filter(|line| ui.app.pause_of(&line.job_type).is_some());
         let paused: u64 = types.filter_map(|line| line.jobs[0]).sum();
         let paused = (paused > 0).then(|| format!("{} paused", count(paused)));
-        let more = [ready.note, paused, oldest, scheduled].into_iter().flatten();
+        let more = [ready.note, paused, oldest, blocked, scheduled].into_iter().flatten();
         title.extend(more.map(|text| ui.piece(format!(" · {text}"), Role::Dim)));
     }
     let inner = draw_panel(ui, buf, area, &title);

@@ -12,7 +12,7 @@ use crate::tui::paint::{self, Piece, shorten};
 use crate::tui::state::Msg;
 use crate::tui::state::lists::List;
 use crate::tui::state::selection::Selection;
-use crate::tui::state::table::{Column, QUEUE, Row, Table};
+use crate::tui::state::table::{Column, ON_DEMAND, Row, Table};
 use crate::tui::{Role, Ui};
 
 /// Width of each column; 0 if it is hidden.
@@ -65,9 +65,9 @@ impl<R: Row> Grid<'_, R> {
         if inner.height < 2 || inner.width < 4 {
             return;
         }
-        let has_queues = ui.app.table(self.list).heads.contains(&Some(QUEUE));
-        let widths =
-            column_widths(self.columns, usize::from(inner.width), |c| has_queues || c.head != QUEUE);
+        let heads = &ui.app.table(self.list).heads;
+        let is_wanted = |c: &Column<R>| !ON_DEMAND.contains(&c.head) || heads.contains(&Some(c.head));
+        let widths = column_widths(self.columns, usize::from(inner.width), is_wanted);
         self.draw_heads(ui, buf, inner, &widths);
         if self.rows.is_empty() {
             let (text, role) = match ui.app.table(self.list).filter.as_str() {

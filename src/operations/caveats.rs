@@ -1,0 +1,98 @@
+//! The warnings in the preview of an action on jobs: what pgwake can't promise, and which jobs the action treats differently.
+
+use crate::model::{JobAction, JobMatch, Preview, ShownJob, Which};
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use crate::queue::profile::{ActionCase, Compared};
+use crate::text::{clean, counted};
+
+/// Number of jobs that a preview checks against the rules of the profile. The action itself checks every job.
+const FORESEEN: usize = 1_000;
+/// Cap for counting the cancelled jobs that a retry leaves alone.
+const MOST_COUNTED: i64 = 10_000;
+
+/// A warning if the result of the job's previous worker may still arrive and count.
+pub(super) fn late_result(queue: &Queue, action: JobAction) -> Option<String> {
+    if !matches!(action, JobAction::Release | JobAction::Retry) {
+        return None;
+    }
+    let profile = queue.profile();
+    let own = profile.library.as_ref().and_then(|library| library.late_result.as_deref()).map(clean);
+    own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
+}
+
+/// A warning unless every statement for these jobs was run beside the library's own operation.
+pub(super) fn comparison(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -> Option<String> {
+    let library = queue.profile().library_name()?;
+    let has = |compared| {
+        jobs.iter().any(|job| queue.case(ActionCase::of(action, job.state)).compared == compared)
+    };
+    if has(None) {
+        return Some(format!("This action wasn't compared with what {library} itself does."));
+    }
+    has(Some(Compared::Reading))
+        .then(|| format!("This action was only compared with the source of {library}, not run against it."))
+}
+
+/// Says which of the previewed jobs the action leaves alone, and which it doesn't make ready.
+pub(super) async fn add_exceptions(
+    session: &Session,
+    queue: &Queue,
+    preview: &mut Preview,
+    action: JobAction,
+    which: &Which,
+) -> Result<(), Error> {
+    let first = &preview.jobs[..preview.jobs.len().min(FORESEEN)];
+    let at_least = if first.len() < preview.jobs.len() { "at least " } else { "" };
+    let found = queue.foresee(session, action, first).await?;
+    let jobs = |n: u64| match which {
+        Which::Job(_) => "this job".to_owned(),
+        Which::All(_) => format!("{at_least}{}", counted(n, "job")),
+    };
+    for (why, n) in found.skipped {
+        match which {
+            Which::Job(_) => preview.refusal = Some(format!("left alone: {why}")),
+            Which::All(_) => preview.warnings.push(format!("This leaves {} alone: {why}.", jobs(n))),
+        }
+    }
+    for (says, n) in found.outcomes {
+        preview.warnings.push(format!("Outcome for {}: {says}.", jobs(n)));
+    }
+    Ok(())
+}
+
+/// Describes the matching jobs that a bulk retry leaves out because somebody stopped them on purpose.
+pub(super) async fn left_out(
+    session: &Session,
+    queue: &Queue,
+    action: JobAction,
+    only: &JobMatch,
+) -> Result<Option<String>, Error> {
+    const HOW: &str = "to include them, retry them by id or use pgwake job retry --cancelled";
+    if action != JobAction::Retry {
+        return Ok(None);
+    }
+    let is_included = only.cancelled && !only.careful;
+    let refusal = queue.case(ActionCase::RetryCancelled).refusal().map(|why| clean(&why));
+    let mut parts = Vec::new();
+    if !is_included || refusal.is_some() {
+        let found = queue.count_cancelled(session, only, MOST_COUNTED).await;
+        let advice = refusal.as_deref().unwrap_or(HOW);
+        parts.extend(describe(found, "cancelled job")?.map(|jobs| format!("{jobs} left alone: {advice}")));
+    }
+    if !is_included {
+        let found = queue.count_given_up(session, only, MOST_COUNTED).await;
+        parts.extend(describe(found, "given-up job")?.map(|jobs| format!("{jobs} left alone: {HOW}")));
+    }
+    Ok((!parts.is_empty()).then(|| parts.join("; ")))
+}
+
+/// Such as `2 cancelled jobs`. `None` if there are none. A count that fails doesn't keep the other jobs from being retried.
+fn describe(found: Result<(u64, bool), Error>, noun: &str) -> Result<Option<String>, Error> {
+    Ok(match found {
+        Err(e) if e.is_session_lost() => return Err(e),
+        Err(_) | Ok((0, true)) => Some(format!("{noun}s (not counted)")),
+        Ok((0, false)) => None,
+        Ok((n, more)) => Some(format!("{}{}", if more { "≥" } else { "" }, counted(n, noun))),
+    })
+}

@@ -1,0 +1,161 @@
+//! The sections of a library's profile that describe actions on jobs.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Library, RowSource};
+use crate::model::{JobAction, JobState, text_enum};
+
+text_enum! {
+    key:
+    /// An action on jobs in certain states, which has a statement of its own. `key()` names its section in a profile.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum ActionCase {
+        Release = "release",
+        Retry = "retry",
+        GiveUp = "give_up",
+        RunNow = "run_now",
+        RetryCancelled = "retry_cancelled",
+        GiveUpBlocked = "give_up_blocked",
+    }
+}
+
+impl ActionCase {
+    /// The case for a job in this state. Without a state, the action's usual case.
+    pub fn of(action: JobAction, state: Option<JobState>) -> Self {
+        match (action, state) {
+            (JobAction::Retry, Some(JobState::Cancelled)) => Self::RetryCancelled,
+            (JobAction::GiveUp, Some(JobState::Blocked)) => Self::GiveUpBlocked,
+            (JobAction::Release, _) => Self::Release,
+            (JobAction::Retry, _) => Self::Retry,
+            (JobAction::GiveUp, _) => Self::GiveUp,
+            (JobAction::RunNow, _) => Self::RunNow,
+        }
+    }
+
+    pub fn action(self) -> JobAction {
+        match self {
+            Self::Release => JobAction::Release,
+            Self::Retry | Self::RetryCancelled => JobAction::Retry,
+            Self::GiveUp | Self::GiveUpBlocked => JobAction::GiveUp,
+            Self::RunNow => JobAction::RunNow,
+        }
+    }
+
+    pub(crate) fn states(self) -> impl Iterator<Item = JobState> {
+        let action = self.action();
+        action.states().iter().copied().filter(move |state| Self::of(action, Some(*state)) == self)
+    }
+}
+
+/// How an action was checked against the library's own operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Compared {
+    /// A test runs both, and compares the rows.
+    Running,
+    /// The statement was compared with the library's source.
+    Reading,
+}
+
+/// SQL of an action on a job, the way the library does it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ActionSql {
+    /// The SET list for an update of `t`. `g` is the row before the update.
+    pub set: Option<String>,
+    /// Instead of `set`: CTEs that read from `target g`. One must be named `freed` and return a row for each job.
+    #[serde(rename = "with")]
+    pub with_list: Option<String>,
+    pub effect: Option<String>,
+    pub refuse: Option<String>,
+    /// `None`: the action was compared with nothing.
+    pub compared: Option<Compared>,
+    /// Jobs that the action leaves alone. The first rule that matches gives the reason.
+    #[serde(default)]
+    pub skip: Vec<SkipRule>,
+    /// Jobs that the action changes without making them ready. The first rule that matches says how they end.
+    #[serde(default)]
+    pub outcomes: Vec<OutcomeRule>,
+    /// A condition on the catalog. Where it's false, `otherwise` replaces this section.
+    pub only_if: Option<String>,
+    pub otherwise: Option<Box<ActionSql>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SkipRule {
+    /// A condition on `t`.
+    pub when: String,
+    pub why: String,
+    /// A condition on the catalog. Where it's false, the rule is dropped.
+    pub only_if: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OutcomeRule {
+    /// A condition on `t`, before the change.
+    pub when: String,
+    /// Such as `failed, because no retries were left`.
+    pub says: String,
+    /// A condition on the catalog. Where it's false, the rule is dropped.
+    pub only_if: Option<String>,
+}
+
+impl ActionSql {
+    pub fn is_offered(&self) -> bool {
+        self.refuse.is_none() && (self.set.is_some() || self.with_list.is_some())
+    }
+
+    pub fn refusal(&self) -> Option<String> {
+        let why = || self.refuse.clone().unwrap_or_else(|| "no safe way is known".to_owned());
+        (!self.is_offered()).then(why)
+    }
+
+    fn problem(&self, name: &str) -> Option<String> {
+        if self.set.is_some() && self.with_list.is_some() {
+            return Some(format!("{name}: use either set or with, not both"));
+        }
+        if self.with_list.as_ref().is_some_and(|list| !list.contains("freed")) {
+            return Some(format!("{name}.with: one of its statements must be named freed"));
+        }
+        if self.otherwise.is_some() && self.only_if.is_none() {
+            return Some(format!("{name}.otherwise: needs {name}.only_if"));
+        }
+        self.otherwise.as_ref()?.problem(&format!("{name}.otherwise"))
+    }
+}
+
+impl Library {
+    pub fn action(&self, action: JobAction) -> &ActionSql {
+        self.case(ActionCase::of(action, None))
+    }
+
+    pub fn case(&self, case: ActionCase) -> &ActionSql {
+        match case {
+            ActionCase::Release => &self.release,
+            ActionCase::Retry => &self.retry,
+            ActionCase::GiveUp => &self.give_up,
+            ActionCase::RunNow => &self.run_now,
+            ActionCase::RetryCancelled => self.retry_cancelled.as_ref().unwrap_or(&self.retry),
+            ActionCase::GiveUpBlocked => self.give_up_blocked.as_ref().unwrap_or(&self.give_up),
+        }
+    }
+
+    /// The sources of the rows that a case applies to.
+    pub(crate) fn case_sources(&self, case: ActionCase) -> impl Iterator<Item = &RowSource> {
+        case.states().flat_map(|state| self.sources(state))
+    }
+
+    pub(super) fn action_problem(&self) -> Option<String> {
+        ActionCase::ALL.into_iter().find_map(|case| {
+            let (name, sql) = (case.key(), self.case(case));
+            let tables: BTreeSet<_> = self.case_sources(case).map(|source| &source.from).collect();
+            let is_spread = sql.is_offered() && tables.len() > 1;
+            let spread = is_spread.then(|| format!("{name}: its jobs must all come from one table"));
+            sql.problem(name).or(spread)
+        })
+    }
+}

@@ -1,0 +1,47 @@
+//! Drops the parts of a library's profile that don't fit the schema at hand. Each such part has an `only_if` condition.
+
+use std::collections::BTreeSet;
+
+use super::{ActionSql, Library};
+
+/// The refusal of an action whose condition is false, if the profile has no other statement for it.
+const NOT_HERE: &str = "this version of the library's schema lacks something that the action needs";
+
+impl Library {
+    /// All `only_if` conditions, each once.
+    pub(in crate::queue) fn conditions(&self) -> BTreeSet<&str> {
+        let sources = self.states.values().flatten();
+        let mut all: Vec<&Option<String>> = sources.map(|source| &source.only_if).collect();
+        let sections = [&self.release, &self.retry, &self.give_up, &self.run_now];
+        let sections = sections.into_iter().chain(&self.retry_cancelled).chain(&self.give_up_blocked);
+        for first in sections {
+            for action in std::iter::successors(Some(first), |action| action.otherwise.as_deref()) {
+                all.push(&action.only_if);
+                all.extend(action.skip.iter().map(|rule| &rule.only_if));
+                all.extend(action.outcomes.iter().map(|rule| &rule.only_if));
+            }
+        }
+        all.into_iter().filter_map(Option::as_deref).collect()
+    }
+
+    /// Keeps the parts that have no condition, or one of those that are `met`.
+    pub(in crate::queue) fn keep_fitting(&mut self, met: &BTreeSet<String>) {
+        let fits = |only_if: &Option<String>| only_if.as_ref().is_none_or(|sql| met.contains(sql));
+        for sources in self.states.values_mut() {
+            sources.retain(|source| fits(&source.only_if));
+        }
+        let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
+        let sections =
+            sections.into_iter().chain(&mut self.retry_cancelled).chain(&mut self.give_up_blocked);
+        for action in sections {
+            while !fits(&action.only_if) {
+                *action = match action.otherwise.take() {
+                    Some(other) => *other,
+                    None => ActionSql { refuse: Some(NOT_HERE.to_owned()), ..ActionSql::default() },
+                };
+            }
+            action.skip.retain(|rule| fits(&rule.only_if));
+            action.outcomes.retain(|rule| fits(&rule.only_if));
+        }
+    }
+}
