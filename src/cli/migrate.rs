@@ -9,10 +9,12 @@ use tokio::time::sleep;
 use super::{
     Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, resolve_writable_conninfo,
 };
-use crate::postgres::{Conninfo, Purpose, Session};
+use crate::doctor;
+use crate::model::Standing;
+use crate::postgres::{Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue;
 use crate::queue::profile::Profile;
-use crate::text::quote_literal;
+use crate::text::{printable_sql, quote_literal};
 
 #[derive(Debug, Args)]
 pub struct MigrateArgs {
@@ -52,9 +54,12 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
         outcome = queue::migrate(&session) => outcome,
         never = report_blockers(&conninfo, session.pid()) => match never {},
     };
-    let outcome = outcome.map_err(|e| {
-        Failure::failed(format!("can't finish the migration of {address}: {e}; run it again to continue"))
-    })?;
+    let outcome = outcome.map_err(|e| failure(&address, &e))?;
+    if let Some(version) = outcome.recognized {
+        print(&format!(
+            "recognized version {version} by the tables and functions, and added it to the history\n"
+        ))?;
+    }
     if outcome.applied.is_empty() {
         print(&format!("schema pgwake has version {}: nothing to do\n", outcome.version))?;
     } else {
@@ -65,6 +70,7 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
         queue::create_queue(&session, name, is_outbox).await?;
         print(&format!("queue {name} is there: table pgwake.{name}, channel pgwake_{name}\n"))?;
     }
+    report_open_functions(&session).await;
     if args.scratch {
         let mut chosen = choose_profiles(connect, args.conninfo.as_deref())?;
         if connect.queue.is_none() && chosen.iter().all(|p| p.optional) {
@@ -79,6 +85,37 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
         }
     }
     Ok(())
+}
+
+/// Suggests another run only if this one was interrupted. Any other error would just happen again.
+fn failure(address: &str, error: &Error) -> Failure {
+    let was_interrupted = error.is_session_lost()
+        || error.is_retryable()
+        || matches!(error.sqlstate(), Some(sqlstate::LOCK_NOT_AVAILABLE | sqlstate::QUERY_CANCELED));
+    let advice = match error.sqlstate() {
+        _ if was_interrupted => "; run it again to continue",
+        Some(sqlstate::INSUFFICIENT_PRIVILEGE) => {
+            "; connect as the owner of schema pgwake, or of the database if there is no such schema"
+        }
+        Some(sqlstate::READ_ONLY) => "; connect to a primary that accepts writes",
+        _ => "",
+    };
+    Failure::failed(format!("can't finish the migration of {address}: {error}{advice}"))
+}
+
+/// Warns if everybody may call the functions for workers, and prints the SQL that fixes it.
+async fn report_open_functions(session: &Session) {
+    let checks = match doctor::check_functions(session).await {
+        Ok(checks) => checks,
+        Err(e) => return print_err(format_args!("pgwake: can't check who may call its functions: {e}")),
+    };
+    for check in checks.into_iter().filter(|check| check.standing == Standing::Warn) {
+        print_err(format_args!("pgwake: warning: {}", check.found));
+        print_err(format_args!("fix: {}", check.advice.unwrap_or_default()));
+        for statement in &check.sql {
+            print_err(format_args!("  {}", printable_sql(statement)));
+        }
+    }
 }
 
 /// Periodically prints the sessions that block the migration running in backend `pid`.

@@ -5,11 +5,13 @@
 mod channel;
 mod grants;
 mod queue_checks;
+mod schema;
 mod server;
 mod settings;
 
 use std::time::Duration;
 
+pub(crate) use schema::functions as check_functions;
 pub use server::describe_connection;
 
 use tokio::time::timeout;
@@ -46,7 +48,8 @@ pub async fn run_checks(
     checks.run("synchronous standby", settings::standbys(session)).await;
     checks.run("prepared transactions", settings::prepared_transactions(session)).await;
     checks.run("role", grants::role(session)).await;
-    checks.run("schema", server::schema(session)).await;
+    checks.run("schema", schema::version(session)).await;
+    checks.run(schema::FUNCTIONS, schema::functions(session)).await;
     let queues = checks.open_queues(profiles).await;
     checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
     for queue in &queues {

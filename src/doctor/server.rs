@@ -1,10 +1,9 @@
-//! Checks of the connection, the server and the schema `pgwake`.
+//! Checks of the connection and the server.
 
 use std::time::{Duration, Instant};
 
 use crate::model::Check;
 use crate::postgres::{Conninfo, Error, Fields, Host, OLDEST_SERVER, Session, Source};
-use crate::queue;
 use crate::sampler::server_figures;
 use crate::text::{clean, counted, quote_ident};
 
@@ -137,47 +136,4 @@ pub(super) async fn connections(session: &Session) -> Result<Vec<Check>, Error> 
         Check::pass("other sessions", "all visible")
     });
     Ok(out)
-}
-
-/// Compares the version of the schema `pgwake` with the one that this program needs.
-pub(super) async fn schema(session: &Session) -> Result<Check, Error> {
-    let row = session
-        .query_one(
-            "select exists (select from pg_namespace where nspname = 'pgwake'),
-                    (select has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select')
-                     from pg_class c join pg_namespace n on n.oid = c.relnamespace
-                     where n.nspname = 'pgwake' and c.relname = 'schema_history'),
-                    current_user::text",
-            &[],
-        )
-        .await?;
-    let (there, history): (bool, Option<bool>) = (row.field(0)?, row.field(1)?);
-    if !there {
-        return Ok(Check::pass(
-            "schema",
-            "without the schema pgwake, only tables of your own or of libraries can be queues",
-        ));
-    }
-    let newest = queue::newest_version();
-    if history == Some(false) {
-        let role = quote_ident(row.field(2)?);
-        return Ok(Check::unknown("schema", "its version is hidden from this role")
-            .sql(format!("grant select on pgwake.schema_history to {role};")));
-    }
-    if history.is_none() {
-        return Ok(Check::unknown("schema", "it has no history, so its version is unknown"));
-    }
-    let at = queue::schema_version(session).await?;
-    let text = format!("V{at}");
-    Ok(match at.cmp(&newest) {
-        std::cmp::Ordering::Less => {
-            Check::fail("schema", format!("{text}, but this pgwake needs V{newest}"))
-                .advice("run pgwake migrate")
-        }
-        std::cmp::Ordering::Equal => Check::pass("schema", text),
-        std::cmp::Ordering::Greater => {
-            Check::warn("schema", format!("{text}, newer than this pgwake, which knows V{newest}"))
-                .advice("upgrade pgwake")
-        }
-    })
 }

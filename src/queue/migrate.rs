@@ -1,62 +1,27 @@
 //! Creates and upgrades the schema `pgwake`.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+mod files;
+mod open_functions;
+mod recognize;
+
 use std::time::Duration;
 
 use tokio::time::sleep;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use files::{CREATE_HISTORY, LAST_GROUPED, MIGRATIONS, Migration, SCHEMA, to_ascii};
+pub use files::{migration_script, migrations, newest_version};
+pub(crate) use open_functions::OpenFunctions;
+pub(crate) use recognize::Recognized;
+
 use super::detect::OWN;
-use crate::model::locker_name;
-use crate::postgres::{Backoff, DEADLINE, Error, Fields, OLDEST_SERVER, Param, Session, Used, sqlstate};
-use crate::text::clean;
-
-struct Migration {
-    version: i32,
-    name: &'static str,
-    sql: &'static str,
-}
-
-macro_rules! migrations {
-    ($($version:literal $name:literal,)*) => {
-        /// In the order in which they run.
-        const MIGRATIONS: &[Migration] = &[$(Migration {
-            version: $version,
-            name: $name,
-            sql: include_str!(concat!("../../migrations/V", $version, "__", $name, ".sql")),
-        }),*];
-    };
-}
-
-migrations! {
-    1 "ledgers",
-    2 "producers",
-    3 "people",
-    4 "debounced",
-    5 "deferred",
-    6 "hands",
-    7 "built_in_functions",
-    8 "keys_and_expiries",
-    9 "plain_sql",
-    10 "start_times",
-    11 "pauses",
-    12 "places",
-    13 "due_wakeups",
-    14 "claims",
-}
-
-const SCHEMA: &str = "create schema if not exists pgwake";
-
-const CREATE_HISTORY: &str = "create table if not exists pgwake.schema_history (
-    version int4 primary key, name varchar(255), applied_on varchar(255), checksum varchar(255))";
+use crate::model::{ErrorDetails, locker_name};
+use crate::postgres::{Backoff, DEADLINE, Error, Fields, OLDEST_SERVER, Session, Used, sqlstate};
+use crate::text::{clean, quote_literal};
 
 /// Advisory lock that lets only one migration run at a time. An arbitrary constant.
 const LOCK: i64 = 0x7067_7761_6b65;
-
-/// Migrations up to this version run together in one transaction. Later ones run one statement at a time, so that no
-/// table is locked for long. Their statements are separated by blank lines and are idempotent.
-const LAST_GROUPED: i32 = 6;
 
 /// While DDL waits for its lock, every session that needs the table queues up behind it. This timeout is slightly
 /// longer than deadlock_timeout, after which the server cancels an autovacuum that is in the way.
@@ -67,52 +32,17 @@ const TRIES: u32 = 80;
 const CONCURRENTLY: &str = " concurrently ";
 /// Limit for a single statement. Building an index may take hours.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
+/// SQLSTATEs for a table, function, column or other object that exists already.
+const DUPLICATES: [&str; 4] = ["42P07", "42723", "42701", "42710"];
+/// The last step of an upgrade: user-defined queues get the new functions, too.
+const RENEW_QUEUES: &str = "select pgwake.renew_queues()";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Migrated {
     pub applied: Vec<String>,
     pub version: i64,
-}
-
-impl Migration {
-    /// Databases keep the checksum of each file that they applied, so a file must never change.
-    fn checksum(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        (self.name, self.version, self.sql).hash(&mut hasher);
-        hasher.finish()
-    }
-
-    /// The statement that records the migration as applied.
-    fn record(&self) -> String {
-        let Self { version, name, .. } = self;
-        let checksum = self.checksum();
-        format!("insert into pgwake.schema_history values ({version}, '{name}', now()::text, '{checksum}')")
-    }
-}
-
-/// All migrations as (file name, SQL), in order.
-pub fn migrations() -> Vec<(String, String)> {
-    MIGRATIONS.iter().map(|m| (format!("V{}__{}.sql", m.version, m.name), to_ascii(m.sql))).collect()
-}
-
-/// All migrations as a script for psql. It also records them, so that `pgwake migrate` can continue later.
-pub fn migration_script() -> String {
-    let each = MIGRATIONS.iter().zip(migrations());
-    let all: String =
-        each.map(|(m, (file, sql))| format!("-- {file}\n\n{sql}\n\n{};\n\n", m.record())).collect();
-    format!(
-        "set search_path = pg_catalog, pg_temp;\n{SCHEMA};\n{CREATE_HISTORY};\n\n{all}reset search_path;\n"
-    )
-}
-
-/// Replaces non-ASCII characters. They occur only in SQL comments, but the server converts comments to the database's
-/// encoding too, and that can fail.
-fn to_ascii(sql: &str) -> String {
-    sql.replace('…', "...").chars().map(|c| if c.is_ascii() { c } else { '?' }).collect()
-}
-
-pub fn newest_version() -> i64 {
-    MIGRATIONS.last().map_or(0, |m| m.version.into())
+    /// The version that the schema already had, if its history didn't say so.
+    pub recognized: Option<i64>,
 }
 
 /// Reads the schema's version; 0 before the first migration.
@@ -164,8 +94,9 @@ pub async fn migration_blockers(session: &Session, pid: i32) -> Result<Vec<Strin
 
 /// Creates a user-defined queue modelled on `jobs` or `outbox`. An existing queue is left unchanged.
 pub async fn create_queue(session: &Session, name: &str, like_outbox: bool) -> Result<(), Error> {
-    let params: [Param<'_>; 2] = [(&name, Type::TEXT), (&like_outbox, Type::BOOL)];
-    session.query("select pgwake.create_queue($1, $2)", &params).await.map(drop)
+    let keep_open = OpenFunctions::read(session).await?.keep_open();
+    let name = quote_literal(name);
+    session.batch(&format!("select pgwake.create_queue({name}, {like_outbox}){keep_open}"), DEADLINE).await
 }
 
 async fn run(session: &Session) -> Result<Migrated, Error> {
@@ -178,36 +109,74 @@ async fn run(session: &Session) -> Result<Migrated, Error> {
     session.batch(CREATE_HISTORY, DEADLINE).await?;
     // This also catches a schema that another role created since the first trust check.
     session.ensure_trusted(Used::Written("pgwake.schema_history")).await?;
-    let at = schema_version(session).await?;
-    if at > newest_version() {
+    let recorded = schema_version(session).await?;
+    if recorded > newest_version() {
         return Err(Error::Value(format!(
-            "the schema has version {at}, and this pgwake only knows versions up to {}; upgrade pgwake",
+            "the schema has version {recorded}, and this pgwake only knows versions up to {}; upgrade pgwake",
             newest_version()
         )));
     }
-    let missing = || MIGRATIONS.iter().filter(|m| i64::from(m.version) > at);
-    let (grouped, single): (Vec<_>, Vec<_>) = missing().partition(|m| m.version <= LAST_GROUPED);
-    if !grouped.is_empty() {
-        // The server runs a message with several statements as one transaction.
-        let each = grouped.iter().map(|m| format!("{};\n{};\n", to_ascii(m.sql), m.record()));
-        let all = each.collect::<String>().replace(SCHEMA, "");
-        run_unless_locked(session, &all).await?;
+    if recorded == newest_version() {
+        return Ok(Migrated { version: recorded, ..Migrated::default() });
     }
+    let found = Recognized::read(session).await?;
+    let at = recorded.max(found.version);
+    // A migration that was interrupted before its own revoke must still close its functions.
+    let keep_open = match found.has_closed_functions() {
+        true => OpenFunctions::read(session).await?.keep_open(),
+        false => String::new(),
+    };
+    let after = |version: i64| MIGRATIONS.iter().filter(move |m| i64::from(m.version) > version);
+    let unrecorded: Vec<_> = after(recorded).filter(|m| i64::from(m.version) <= at).collect();
+    let (grouped, single): (Vec<_>, Vec<_>) = after(at).partition(|m| m.version <= LAST_GROUPED);
+    run_grouped(session, &unrecorded, &grouped).await.map_err(|e| explain_duplicate(e, &found))?;
     for migration in single {
-        for statement in to_ascii(migration.sql).split("\n\n") {
-            run_unless_locked(session, statement).await?;
-            if [CONCURRENTLY, "create or replace trigger"].iter().any(|words| statement.contains(words)) {
-                run_for_own_queues(session, statement).await?;
-            }
-        }
-        if i64::from(migration.version) == newest_version() {
-            // User-defined queues get the new functions, too.
-            session.batch("select pgwake.renew_queues()", LONGEST).await?;
-        }
-        session.batch(&migration.record(), DEADLINE).await?;
+        run_one_by_one(session, migration, &keep_open).await?;
     }
-    let applied = missing().map(|m| format!("V{} {}", m.version, m.name)).collect();
-    Ok(Migrated { applied, version: schema_version(session).await? })
+    Ok(Migrated {
+        applied: after(at).map(|m| format!("V{} {}", m.version, m.name)).collect(),
+        version: schema_version(session).await?,
+        recognized: (at > recorded).then_some(at),
+    })
+}
+
+/// Records the migrations that the history lacks, and applies the `grouped` ones, all in one transaction.
+async fn run_grouped(
+    session: &Session,
+    unrecorded: &[&Migration],
+    grouped: &[&Migration],
+) -> Result<(), Error> {
+    let records = unrecorded.iter().map(|m| format!("{};\n", m.record()));
+    let each = grouped.iter().map(|m| format!("{};\n{};\n", to_ascii(m.sql), m.record()));
+    // The server runs a message with several statements as one transaction.
+    let all = records.chain(each).collect::<String>().replace(SCHEMA, "");
+    if all.is_empty() { Ok(()) } else { run_unless_locked(session, &all).await }
+}
+
+/// Adds advice to the error of a migration that found one of its objects already there.
+fn explain_duplicate(error: Error, found: &Recognized) -> Error {
+    let details = error.details();
+    if !error.sqlstate().is_some_and(|code| DUPLICATES.contains(&code)) {
+        return error;
+    }
+    let message =
+        format!("{}, and schema pgwake {}; {}", details.message, found.mismatch(), Recognized::ADVICE);
+    Error::Statement(ErrorDetails { message, ..details })
+}
+
+/// Applies and records a migration. `keep_open` follows each statement that takes rights away from everybody.
+async fn run_one_by_one(session: &Session, migration: &Migration, keep_open: &str) -> Result<(), Error> {
+    for statement in to_ascii(migration.sql).split("\n\n") {
+        let revokes = statement.starts_with(RENEW_QUEUES) || statement.starts_with("revoke ");
+        run_unless_locked(session, &format!("{statement}{}", if revokes { keep_open } else { "" })).await?;
+        if [CONCURRENTLY, "create or replace trigger"].iter().any(|words| statement.contains(words)) {
+            run_for_own_queues(session, statement).await?;
+        }
+    }
+    if i64::from(migration.version) == newest_version() {
+        session.batch(&format!("{RENEW_QUEUES}{keep_open}"), LONGEST).await?;
+    }
+    session.batch(&migration.record(), DEADLINE).await
 }
 
 /// Repeats a statement on `jobs` or `outbox` for each user-defined queue modelled on that table.
@@ -245,47 +214,4 @@ async fn run_alone(session: &Session, statement: &str) -> Result<(), Error> {
         return session.batch(statement, LONGEST).await;
     }
     session.batch(&format!("set local lock_timeout = {LOCK_TIMEOUT}; {statement}"), LONGEST).await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// One checksum per migration file. Users' databases store these, so add new ones but never change existing ones.
-    const CHECKSUMS: &[u64] = &[
-        6_221_691_699_526_641_334,
-        10_619_843_236_180_839_127,
-        6_136_024_640_920_581_365,
-        11_422_118_618_955_375_214,
-        7_246_705_158_543_366_490,
-        2_280_204_462_933_859_378,
-        6_333_206_009_139_231_477,
-        4_668_720_189_400_991_271,
-        4_425_274_242_597_057_611,
-        12_623_921_595_992_283_470,
-        6_138_749_700_441_341_926,
-        8_043_492_054_111_311_485,
-        1_908_246_268_856_038_473,
-        3_802_999_046_374_847_111,
-    ];
-
-    #[test]
-    fn every_file_is_applied_and_keeps_the_checksum_that_databases_have() {
-        let mut files: Vec<String> = std::fs::read_dir("migrations")
-            .unwrap()
-            .map(|file| file.unwrap().file_name().into_string().unwrap())
-            .collect();
-        files.sort_by_key(|file| file[1..].split('_').next().and_then(|n| n.parse::<i32>().ok()));
-        assert_eq!(migrations().into_iter().map(|(file, _)| file).collect::<Vec<_>>(), files);
-        let checksums: Vec<u64> = MIGRATIONS.iter().map(Migration::checksum).collect();
-        assert_eq!(checksums, CHECKSUMS);
-    }
-
-    #[test]
-    fn only_comments_have_other_characters_than_ascii() {
-        for migration in MIGRATIONS {
-            let odd = |line: &&str| !line.is_ascii() && !line.trim_start().starts_with("--");
-            assert_eq!(migration.sql.lines().find(odd), None, "{}", migration.name);
-        }
-    }
 }

@@ -44,6 +44,7 @@ pub use migrate::{
     Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
     schema_version,
 };
+pub(crate) use migrate::{OpenFunctions, Recognized};
 pub use missing_indexes::{MissingFigures, Part};
 pub use open::{Problem, QueueError};
 pub use pauses::Claimable;

@@ -638,7 +638,8 @@ async fn a_blocked_migration_names_its_blocker() {
     let (client, other) = (db.connect().await, db.connect().await);
     let another = format!("select pg_advisory_lock({})", 0x7067_7761_6b65_i64);
     for lock in [another.as_str(), "lock table pgwake.jobs"] {
-        client.batch_execute("delete from pgwake.schema_history where version >= 12").await.unwrap();
+        let undo = "drop index pgwake.jobs_place; delete from pgwake.schema_history where version >= 12";
+        client.batch_execute(undo).await.unwrap();
         other.batch_execute(&format!("set application_name = 'psql'; begin; {lock}")).await.unwrap();
         let mut screen = Screen::start(&["migrate", db.conninfo()], &[], (120, 30));
         let line = screen.wait_for("waiting for");

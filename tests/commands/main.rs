@@ -10,6 +10,7 @@ mod program;
 mod support;
 
 mod cli;
+mod copied_schemas;
 mod doctor;
 mod doctor_fixes;
 mod doctor_queues;
