@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use super::event_loop::{
     self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions, SuspendRequest,
 };
-use super::handler::JobHandler;
+use super::handler::{JobHandler, configured_queues};
 use super::intents::{EmbeddedWorker, IntentRunner};
 use super::{
     Connect, Failure, Outcome, THREADS_END, choose_profiles, print_err, recorder, resolve_conninfo,
@@ -41,6 +41,9 @@ pub struct DashboardArgs {
     /// Handler of the embedded worker [default: as in the configuration file]. exec runs the command from that file.
     #[arg(long, value_name = "HANDLER")]
     pub handler: Option<config::HandlerKind>,
+    /// Queue for the embedded worker. Repeat it for several [default: as in the configuration file, or the one shown].
+    #[arg(long, value_name = "QUEUE")]
+    pub work_on: Vec<String>,
     #[command(flatten)]
     pub appearance: Appearance,
     /// Show the payload as soon as you open a job. Without this, you press a key to see it.
@@ -96,6 +99,10 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         None => state::WorkerSetup::Unavailable { how: why_none.unwrap_or_else(|| NO_HANDLER.to_owned()) },
     };
     setup.runs = handler.as_ref().and_then(JobHandler::exec).map(worker::Exec::command_line);
+    setup.worker_queues = match args.work_on.is_empty() {
+        true => configured_queues(connect, &found.settings.handling),
+        false => args.work_on.clone(),
+    };
     setup.utc_offset_s = event_loop::utc_offset_s();
     let events = Arc::new(EventBuffer::default());
     let network = Network {
@@ -210,8 +217,7 @@ async fn run_network(
         sink.clone(),
     );
     let worker = network.handler.map(|handler| (worker_setup(&setup, network.worker), handler));
-    let (listener, running) = (Arc::new(listener), tokio::sync::Mutex::new(None));
-    let worker = EmbeddedWorker { setup: worker, listener, sink: sink.clone(), running };
+    let worker = EmbeddedWorker::new(worker, Arc::new(listener), sink.clone());
     let (interval, intervals) = watch::channel(setup.sampling.interval);
     let (watching, is_watching) = watch::channel(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);

@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
-use super::Failure;
 use super::logging::Writer;
+use super::{Connect, Failure};
 use crate::config::{HandlerKind, Handling};
 use crate::queue;
 use crate::text::{clean, fit, width};
@@ -77,6 +77,12 @@ impl JobHandler {
     pub(super) fn check(&self) -> Result<(), ExecError> {
         self.exec().map_or(Ok(()), Exec::check)
     }
+}
+
+/// The queues that the configuration file chooses for a worker. `--queue` and `--profile` override that choice.
+pub(super) fn configured_queues(connect: &Connect, file: &Handling) -> Vec<String> {
+    let is_overridden = connect.queue.is_some() || !connect.profile.is_empty();
+    if is_overridden { Vec::new() } else { file.queues.clone() }
 }
 
 fn exec_handler(

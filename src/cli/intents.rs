@@ -32,13 +32,15 @@ pub(super) struct IntentRunner {
 /// The dashboard's own worker. It shares the dashboard's LISTEN session.
 pub(super) struct EmbeddedWorker {
     /// `None` if no handler is configured.
-    pub setup: Option<(worker::Setup, JobHandler)>,
-    pub listener: Arc<Listener>,
-    pub sink: Arc<dyn Sink>,
-    pub running: Mutex<Option<RunningWorker>>,
+    setup: Option<(worker::Setup, JobHandler)>,
+    listener: Arc<Listener>,
+    sink: Arc<dyn Sink>,
+    running: Mutex<Option<RunningWorker>>,
+    /// The queues that it was last started on.
+    queues: Mutex<Vec<String>>,
 }
 
-pub(super) struct RunningWorker {
+struct RunningWorker {
     stop: Stop,
     task: JoinHandle<()>,
 }
@@ -105,6 +107,14 @@ impl IntentRunner {
 }
 
 impl EmbeddedWorker {
+    pub(super) fn new(
+        setup: Option<(worker::Setup, JobHandler)>,
+        listener: Arc<Listener>,
+        sink: Arc<dyn Sink>,
+    ) -> Self {
+        Self { setup, listener, sink, running: Mutex::default(), queues: Mutex::default() }
+    }
+
     /// Closes the LISTEN session and stops the worker while the program is suspended: nobody would read the session's
     /// notifications or renew the worker's leases.
     async fn follow_suspends(
@@ -122,7 +132,7 @@ impl EmbeddedWorker {
             } else {
                 self.listener.resume();
                 if std::mem::take(&mut was_running) {
-                    self.start().await;
+                    self.start_again().await;
                 }
             }
         }
@@ -141,7 +151,12 @@ impl EmbeddedWorker {
         was_running
     }
 
-    async fn start(&self) {
+    async fn start_again(&self) {
+        let queues = self.queues.lock().await.clone();
+        self.start(queues).await;
+    }
+
+    async fn start(&self, queues: Vec<String>) {
         let mut running = self.running.lock().await;
         if running.as_ref().is_some_and(|r| !r.task.is_finished()) {
             return;
@@ -154,10 +169,17 @@ impl EmbeddedWorker {
             refuse(self.sink.as_ref(), "start the worker", &error.to_string());
             return;
         }
+        // A worker without named queues would serve them all.
+        if queues.is_empty() {
+            refuse(self.sink.as_ref(), "start the worker", "no queue was chosen");
+            return;
+        }
+        self.queues.lock().await.clone_from(&queues);
         let (stop, stopped) = Stop::new();
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
         let task = tokio::spawn(async move {
-            if let Err(error) = worker::run(setup, handler, listener, sink.clone(), stopped).await {
+            let ended = worker::run_on(setup, &queues, handler, listener, sink.clone(), stopped).await;
+            if let Err(error) = ended {
                 let trouble = Some(error.to_string());
                 sink.emit(Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));
             }
@@ -194,7 +216,8 @@ async fn carry_out(
             });
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
         }
-        Intent::Worker { on: true } => worker.start().await,
+        Intent::StartWorker { queues } => worker.start(queues.clone()).await,
+        Intent::Worker { on: true } => worker.start_again().await,
         Intent::Worker { on: false } => {
             worker.stop().await;
         }

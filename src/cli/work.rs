@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::sleep_until;
 
-use super::handler::JobHandler;
+use super::handler::{JobHandler, configured_queues};
 use super::logging::Writer;
 use super::signals::{Request, Signals};
 use super::{
@@ -144,7 +144,9 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     };
     let writer = Writer::start();
     handler.log = Some(writer.clone());
-    let worker = Worker { setup, handler, sink: log_events(writer.clone()), writer: writer.clone() };
+    let queues = configured_queues(connect, &found.handling);
+    let worker =
+        Worker { setup, queues, handler, sink: log_events(writer.clone()), writer: writer.clone() };
     let summary = worker.run().await?;
     let line = totals(&summary, prunes);
     writer.write(move || drop(print(&line)));
@@ -187,6 +189,8 @@ fn totals(summary: &Summary, prunes: bool) -> String {
 
 struct Worker {
     setup: worker::Setup,
+    /// Empty: all queues of the setup.
+    queues: Vec<String>,
     handler: JobHandler,
     sink: Arc<dyn Sink>,
     writer: Writer,
@@ -251,14 +255,15 @@ impl Worker {
         let mut backoff = Backoff::default();
         loop {
             let (setup, handler, sink) = (self.setup.clone(), self.handler.clone(), self.sink.clone());
-            let error = match worker::run(setup, handler, None, sink, stopped.clone()).await {
-                Err(WorkerError::Pg(error) | WorkerError::Queue(QueueError::Pg(error)))
-                    if was_suspended =>
-                {
-                    error
-                }
-                result => return result,
-            };
+            let error =
+                match worker::run_on(setup, &self.queues, handler, None, sink, stopped.clone()).await {
+                    Err(WorkerError::Pg(error) | WorkerError::Queue(QueueError::Pg(error)))
+                        if was_suspended =>
+                    {
+                        error
+                    }
+                    result => return result,
+                };
             if sampler::pause(&mut backoff, error.details(), self.sink.as_ref(), &mut stopped).await {
                 return Ok(Summary::default());
             }

@@ -143,6 +143,8 @@ pub struct Handling {
     pub job_timeout: Option<Duration>,
     /// Types of jobs to run. Empty: all.
     pub types: Vec<String>,
+    /// Queues to work on. Empty: the one that the dashboard shows, or all for `pgwake work`.
+    pub queues: Vec<String>,
 }
 
 impl Handling {

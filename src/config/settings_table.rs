@@ -136,6 +136,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("worker", "command", "Program and arguments to run for each job, without a shell, as in [\"./job\", \"--flag\"].", handling.command, command, show),
     row!("worker", "handler", "\"exec\" runs the command. \"noop\" and \"simulate\" do no work and are for practice.\n# \"auto\" is the same as \"exec\" if there is a command.", handling.handler, handler, show_handler),
     row!("worker", "job_timeout", "Stop a command that takes longer, or \"off\". That's a failed attempt.", handling.job_timeout, limit, show_limit),
+    row!("worker", "queues", "Work only on these queues, as in [\"jobs\", \"billing\"].\n# Empty: the queue that the dashboard shows, or all queues for `pgwake work`.", handling.queues, words, show),
     row!("worker", "types", "Run only jobs of these types, as in [\"mail\", \"pdf\"]. Empty: all types.", handling.types, words, show),
     row!("worker", "batch", "Jobs per claim.", worker.batch, jobs, show),
     row!("worker", "concurrency", "Jobs that run at the same time.", worker.concurrency, jobs, show),

@@ -43,6 +43,9 @@ pub enum Embedded {
     Starting,
     Running {
         name: String,
+        /// The queues that it serves. Empty in a replay.
+        #[serde(default)]
+        queues: Vec<String>,
     },
     Stopping,
 }
@@ -60,7 +63,7 @@ impl Embedded {
 
     pub fn name(&self) -> Option<&str> {
         match self {
-            Self::Running { name } => Some(name),
+            Self::Running { name, .. } => Some(name),
             _ => None,
         }
     }

@@ -13,6 +13,11 @@ pub enum Intent {
     Run(Box<Preview>),
     /// Stop an operation on many jobs after the current batch.
     Stop,
+    /// Start the dashboard's own worker on these queues.
+    StartWorker {
+        queues: Vec<String>,
+    },
+    /// Stop the dashboard's own worker, or start it again on the same queues.
     Worker {
         on: bool,
     },

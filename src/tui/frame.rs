@@ -109,7 +109,9 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
     }
     out.push(part(4, true, listener(ui)));
     if let Some(pieces) = worker(ui) {
-        out.push(part(5, true, pieces));
+        // The queues of a running worker must stay visible on a narrow screen.
+        let names_queues = pieces.len() > 1;
+        out.push(part(if names_queues { 2 } else { 5 }, true, pieces));
     }
     out.extend(sample_age(ui).map(|piece| part(6, true, vec![piece])));
     if let Some(label) = &app.setup().label {
@@ -200,10 +202,25 @@ fn worker(ui: Ui<'_>) -> Option<Vec<Piece>> {
         Embedded::Off { trouble: None } => return None,
         Embedded::Off { trouble: Some(_) } => ("✖ worker failed", Role::Critical),
         Embedded::Starting => ("○ worker starting", Role::Dim),
-        Embedded::Running { .. } => ("● worker", Role::Ok),
+        Embedded::Running { queues, .. } => {
+            let state = ui.piece("● worker", Role::Ok);
+            let on = served_queues(queues).map(|names| ui.piece(format!(" on {names}"), Role::Text));
+            return Some([state].into_iter().chain(on).collect());
+        }
         Embedded::Stopping => ("○ worker stopping", Role::Dim),
     };
     Some(vec![ui.piece(text, role)])
+}
+
+/// `jobs`, `jobs, outbox` or, if the names are too long, `3 queues`.
+fn served_queues(queues: &[String]) -> Option<String> {
+    const CELLS: usize = 18;
+    let names = queues.join(", ");
+    match queues.len() {
+        0 => None,
+        n if n > 1 && width(&names) > CELLS => Some(counted(n as u64, "queue")),
+        _ => Some(shorten_middle(&names, CELLS)),
+    }
 }
 
 fn sample_age(ui: Ui<'_>) -> Option<Piece> {

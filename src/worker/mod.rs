@@ -211,11 +211,24 @@ pub async fn run(
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Summary, WorkerError> {
-    run_any(setup, Arc::new(handler), listener, sink, stop).await
+    run_any(setup, &[], Arc::new(handler), listener, sink, stop).await
+}
+
+/// Runs a worker on those of the setup's queues that have one of these `names`. Without names, it serves them all.
+pub(crate) async fn run_on(
+    setup: Setup,
+    names: &[String],
+    handler: impl Handler,
+    listener: Option<Arc<Listener>>,
+    sink: Arc<dyn Sink>,
+    stop: watch::Receiver<bool>,
+) -> Result<Summary, WorkerError> {
+    run_any(setup, names, Arc::new(handler), listener, sink, stop).await
 }
 
 async fn run_any(
     setup: Setup,
+    names: &[String],
     handler: Arc<dyn AnyHandler>,
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn Sink>,
@@ -230,7 +243,13 @@ async fn run_any(
         }
     };
     let mut queues = queue::open_all(&session, &setup.profiles).await?;
-    if setup.profiles.iter().all(|p| p.optional) {
+    if let Some(name) = names.iter().find(|name| queues.iter().all(|queue| queue.name() != *name)) {
+        let why = "not found; check queues in [worker] of the configuration file, and this role's rights";
+        return Err(WorkerError::UnfitQueue(clean(name), why.to_owned()));
+    }
+    if !names.is_empty() {
+        queues.retain(|queue| names.iter().any(|name| name == queue.name()));
+    } else if setup.profiles.iter().all(|p| p.optional) {
         // Skip other libraries' queues. They only cause an error if the user asked for them by name.
         queues.retain(|queue| queue.profile().library.is_none());
     }

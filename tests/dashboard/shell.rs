@@ -110,7 +110,7 @@ async fn a_worker_disconnects_on_suspend_and_scans_on_resume() {
     job.screen.press("w");
     job.screen.wait_for("Start a worker");
     job.screen.press("\r");
-    job.screen.wait_for("● worker");
+    job.screen.wait_for("● worker on jobs");
     job.screen.press("\u{1a}");
     job.screen.wait_for("STOPPED");
     wait_until("the worker is gone", Duration::from_secs(3), async || {
@@ -126,7 +126,9 @@ async fn a_worker_disconnects_on_suspend_and_scans_on_resume() {
         (client.query_one(sql, &[]).await.unwrap().get::<_, i64>(0) == 0).then_some(())
     })
     .await;
-    job.screen.wait_for("● worker");
+    job.screen.wait_for("● worker on jobs");
+    let others = client.query("select from pgwake.workers where ledger <> 'jobs'", &[]).await.unwrap();
+    assert!(others.is_empty(), "it resumes on the same queue");
     job.screen.press("q");
     job.screen.wait_for("OVER");
     gone(&job.db).await;

@@ -198,3 +198,84 @@ async fn ctrl_z_ends_running_commands_and_work_resumes_after_fg() {
     screen.end();
     assert_eq!(alive(&both), Vec::<&String>::new());
 }
+
+const SENT: &str = "select count(*) from pgwake.outbox where status = 'SENT'";
+const UNTOUCHED_MESSAGES: &str = "select count(*) from pgwake.outbox where started_at is null";
+const SERVED: &str = "select string_agg(distinct ledger, ' ' order by ledger) from pgwake.workers";
+
+impl Scene {
+    /// A scene with one job and one message, and with `more` in `[worker]`.
+    async fn with_message(name: &str, more: &str) -> Self {
+        let scene = Self::new(name, "exit 0").await;
+        scene.number("select pgwake.publish('orders', 'k')").await;
+        fs::write(&scene.config, fs::read_to_string(&scene.config).unwrap() + more).unwrap();
+        scene
+    }
+
+    /// Waits until the workers report exactly these queues.
+    async fn until_serving(&self, queues: &str) {
+        self.until(1, queues, &format!("select (({SERVED}) is not distinct from '{queues}')::int")).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_worker_serves_the_queue_that_was_shown_when_it_started() {
+    let scene = Scene::with_message("shown", "").await;
+    let mut screen = Screen::start(&[scene.db.conninfo(), "--config", &scene.config], &[], (80, 24));
+    screen.wait_for("no worker alive");
+    screen.press("w");
+    screen.wait_for("runs jobs of: jobs.");
+    screen.press("\r");
+    scene.until(1, "the job is done", DONE).await;
+    screen.press("p");
+    screen.wait("it names both queues", |t| t.contains("outbox 2/2") && t.contains("worker on jobs"));
+    scene.until_serving("jobs").await;
+    assert_eq!(scene.number(UNTOUCHED_MESSAGES).await, 1);
+
+    screen.press("w");
+    screen.wait("it has stopped", |t| !t.contains("worker on") && !t.contains("worker stopping"));
+    scene.number("select pgwake.enqueue('mail')").await;
+    start_work(&mut screen);
+    scene.until(1, "the message is sent", SENT).await;
+    screen.wait_for("worker on outbox");
+    scene.until_serving("outbox").await;
+    assert_eq!(scene.number(READY).await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_configuration_and_the_command_line_choose_other_queues() {
+    let scene = Scene::with_message("chosen", "queues = [\"outbox\"]\n").await;
+    let cases: [(&[&str], &str); 3] = [
+        (&[], "outbox"),
+        (&["--queue", "jobs"], "jobs"),
+        (&["--work-on", "jobs", "--work-on", "outbox"], "jobs, outbox"),
+    ];
+    for (options, queues) in cases {
+        let args = [&[scene.db.conninfo(), "--config", &scene.config], options].concat();
+        let mut screen = Screen::start(&args, &[], WIDE);
+        screen.wait_for("listening");
+        screen.wait_for("primary");
+        screen.press("w");
+        screen.wait_for(&format!("runs jobs of: {queues}."));
+        screen.press("\r");
+        scene.until_serving(&queues.replace(',', "")).await;
+        screen.press("q");
+        assert_eq!(screen.end().0, 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pgwake_work_serves_all_queues_unless_the_configuration_names_some() {
+    let work = |scene: &Scene| {
+        run(&["work", scene.db.conninfo(), "--config", &scene.config, "--until-empty"], &[], "")
+    };
+    for (name, setting, sent) in [("all", "", 1), ("some", "queues = [\"jobs\"]\n", 0)] {
+        let scene = Scene::with_message(name, setting).await;
+        assert_eq!(work(&scene).code, 0);
+        assert_eq!((scene.number(DONE).await, scene.number(SENT).await), (1, sent), "{name}");
+    }
+    let scene = Scene::with_message("typo", "queues = [\"jobs\", \"biling\"]\n").await;
+    let ran = work(&scene);
+    assert!(ran.code == 1 && ran.err.contains("queue biling: not found"), "{ran:?}");
+    assert_eq!(scene.number(ATTEMPTS).await, 0);
+}

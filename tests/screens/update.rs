@@ -199,13 +199,36 @@ fn with_a_handler_w_asks_starts_and_stops() {
     with.worker = WorkerSetup::Available { handler: "simulate".into() };
     let mut app = connected(with);
     assert_eq!(keys(&mut app, "w"), []);
-    assert_eq!(press(&mut app, Key::Enter), [Intent::Worker { on: true }]);
+    assert_eq!(press(&mut app, Key::Enter), [Intent::StartWorker { queues: vec!["jobs".into()] }]);
     assert_eq!(app.live().worker, Embedded::Starting);
     send(&mut app, 2.0, Event::Worker(WorkerEvent::Started { name: "me".into() }));
     assert_eq!(keys(&mut app, "w"), [Intent::Worker { on: false }]);
     assert_eq!(app.live().worker, Embedded::Stopping);
     send(&mut app, 3.0, Event::Worker(WorkerEvent::Stopped { given_back: 2, trouble: None }));
     assert_eq!(app.live().worker, Embedded::Off { trouble: None });
+}
+
+#[test]
+fn w_starts_nothing_on_a_librarys_queue_or_on_a_chosen_queue_that_is_missing() {
+    let refusal = |app: &mut App| {
+        keys(app, "w");
+        let Some(Dialog::Text { lines, intent: None, .. }) = app.dialog() else {
+            panic!("it offers to start")
+        };
+        lines.join(" ")
+    };
+    let mut with = setup();
+    with.worker = WorkerSetup::Available { handler: "exec".into() };
+    let mut app = connected(with.clone());
+    let mut server = app.live().server.clone().unwrap();
+    server.queues[0].library = Some("River".into());
+    send(&mut app, 1.0, Event::Link(pgwake::model::Link::Up(Box::new(server))));
+    let text = refusal(&mut app);
+    assert!(text.contains("Only River's own workers") && text.contains("such as outbox"), "{text}");
+
+    with.worker_queues = vec!["jobs".into(), "biling".into()];
+    let text = refusal(&mut connected(with));
+    assert!(text.contains("no queue biling") && text.contains("[worker]"), "{text}");
 }
 
 #[test]

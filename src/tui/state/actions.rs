@@ -1,57 +1,8 @@
-//! The embedded worker, the sampling interval, and copying.
+//! The sampling interval, and copying.
 
-use super::dialog::Dialog;
 use super::lists::List;
-use super::{App, WorkerSetup, notice, refuse};
-use crate::model::{Embedded, Intent, Now};
-
-pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
-    // the worker in a recording can't be controlled
-    if let (Some(why), true) = (app.refusal(), app.playing.is_some()) {
-        refuse(app, "start a worker", &why, now);
-        return None;
-    }
-    if matches!(app.world.worker, Embedded::Starting | Embedded::Running { .. }) {
-        app.world.worker = Embedded::Stopping;
-        return Some(Intent::Worker { on: false });
-    }
-    if app.world.worker == Embedded::Stopping {
-        notice(app, "the worker is stopping and giving back its jobs", now);
-        return None;
-    }
-    match app.setup.worker.clone() {
-        WorkerSetup::Unavailable { how } => {
-            app.dialog = Some(Dialog::Text {
-                title: "No worker configured".to_owned(),
-                lines: vec![
-                    "A worker needs a handler. Without one, jobs would be marked as done without being run."
-                        .to_owned(),
-                    how,
-                ],
-                intent: None,
-            });
-        }
-        WorkerSetup::Available { handler } => {
-            if let Some(why) = app.refusal() {
-                refuse(app, "start a worker", &why, now);
-                return None;
-            }
-            let on: Vec<&str> = app.world.queues.iter().map(|q| q.name.as_str()).collect();
-            let mut lines = vec![format!("It claims and runs jobs of: {}.", on.join(", "))];
-            if let Some(command) = &app.setup.runs {
-                lines.push(format!("For each job it runs: {command}"));
-                lines.push("This is real work: exit status 0 marks the job as done.".to_owned());
-            }
-            lines.push(format!("Handler: {handler}. Press w again to stop it."));
-            app.dialog = Some(Dialog::Text {
-                title: "Start a worker in this program".to_owned(),
-                lines,
-                intent: Some(Intent::Worker { on: true }),
-            });
-        }
-    }
-    None
-}
+use super::{App, notice};
+use crate::model::{Intent, Now};
 
 /// Sampling intervals that the keys step through, milliseconds.
 const INTERVALS: [u64; 7] = [200, 500, 1_000, 2_000, 5_000, 10_000, 30_000];

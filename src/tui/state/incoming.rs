@@ -52,7 +52,9 @@ pub(super) fn on_listen(world: &mut World, listen: Listen, now: Now) {
 
 pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
     match event {
-        WorkerEvent::Started { name } => world.worker = Embedded::Running { name },
+        WorkerEvent::Started { name } => {
+            world.worker = Embedded::Running { name, queues: world.worker_queues.clone() };
+        }
         WorkerEvent::Stopped { trouble, .. } => world.worker = Embedded::Off { trouble },
         _ => {}
     }

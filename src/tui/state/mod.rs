@@ -10,6 +10,7 @@
 mod actions;
 pub mod command_palette;
 pub mod dialog;
+mod embedded_worker;
 pub mod events;
 pub mod history;
 mod incoming;

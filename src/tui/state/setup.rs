@@ -30,6 +30,9 @@ pub struct Setup {
     /// Command that the worker runs for each job. Its arguments may be secret, so recordings leave it out.
     #[serde(skip)]
     pub runs: Option<String>,
+    /// Queues that the worker serves. Empty: the one that's shown when it starts.
+    #[serde(skip)]
+    pub worker_queues: Vec<String>,
     /// Reason why pgwake itself refuses changes, such as `--read-only`.
     pub read_only: Option<String>,
     /// Key bindings are personal, so recordings leave them out.
@@ -61,6 +64,7 @@ impl Setup {
             faults: Vec::new(),
             worker: WorkerSetup::Unavailable { how: "no handler is configured".to_owned() },
             runs: None,
+            worker_queues: Vec::new(),
             read_only: None,
             keys: Keymap::default(),
             themes: Vec::new(),

@@ -1,8 +1,9 @@
 //! Handles keys and events: changes the state, and returns what to send or do.
 
-use super::actions::{change_interval, copy_selected, toggle_worker};
+use super::actions::{change_interval, copy_selected};
 use super::command_palette::Palette;
 use super::dialog::Dialog;
+use super::embedded_worker::toggle_worker;
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lists::{List, arrange};
@@ -256,7 +257,8 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
         on_operation_event(app, &refused, now);
         return None;
     }
-    if intent == (Intent::Worker { on: true }) {
+    if let Intent::StartWorker { queues } = &intent {
+        app.world.worker_queues.clone_from(queues);
         app.world.worker = Embedded::Starting;
     }
     Some(intent)

@@ -87,6 +87,8 @@ pub struct World {
     /// Channels that pgwake listens on. Doesn't cover queues that were added after LISTEN started.
     pub(super) channels: Vec<String>,
     pub worker: Embedded,
+    /// The queues that were confirmed when the worker was last started.
+    pub(super) worker_queues: Vec<String>,
     pub queues: Vec<QueueState>,
     pub log: Log,
     /// Demo only: the panel that explains the current lesson or injected fault, and when it opened (monotonic).

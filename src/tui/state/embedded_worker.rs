@@ -1,0 +1,90 @@
+//! The key that starts and stops the dashboard's own worker, and the queues that the worker serves.
+
+use super::dialog::Dialog;
+use super::{App, WorkerSetup, notice, refuse};
+use crate::model::{Embedded, Intent, Now, QueueFacts};
+use crate::text::clean;
+
+const HOW_TO_CHOOSE: &str = "queues in [worker] of the configuration file, or --work-on";
+
+pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
+    // the worker in a recording can't be controlled
+    if let (Some(why), true) = (app.refusal(), app.playing.is_some()) {
+        refuse(app, "start a worker", &why, now);
+        return None;
+    }
+    if matches!(app.world.worker, Embedded::Starting | Embedded::Running { .. }) {
+        app.world.worker = Embedded::Stopping;
+        return Some(Intent::Worker { on: false });
+    }
+    if app.world.worker == Embedded::Stopping {
+        notice(app, "the worker is stopping and giving back its jobs", now);
+        return None;
+    }
+    match app.setup.worker.clone() {
+        WorkerSetup::Unavailable { how } => {
+            let why =
+                "A worker needs a handler. Without one, jobs would be marked as done without being run.";
+            app.dialog = Some(explanation("No worker configured", vec![why.to_owned(), how]));
+        }
+        WorkerSetup::Available { handler } => {
+            if let Some(why) = app.refusal() {
+                refuse(app, "start a worker", &why, now);
+                return None;
+            }
+            app.dialog = Some(match queues_to_serve(app) {
+                Ok(queues) => question(app, &handler, queues),
+                Err(lines) => explanation("Can't start a worker here", lines),
+            });
+        }
+    }
+    None
+}
+
+/// The queues that the person or the configuration chose, or else the one on the screen. The error says why the
+/// worker can't serve them.
+fn queues_to_serve(app: &App) -> Result<Vec<String>, Vec<String>> {
+    let known: &[QueueFacts] = app.world.server.as_ref().map_or(&[], |server| &server.queues);
+    let is_chosen = !app.setup.worker_queues.is_empty();
+    let names = match app.queue() {
+        _ if is_chosen => app.setup.worker_queues.clone(),
+        Some(shown) => vec![shown.name.clone()],
+        None => return Err(vec!["No queue is shown yet.".to_owned()]),
+    };
+    for name in &names {
+        let why = match known.iter().find(|facts| facts.name == *name).map(|facts| &facts.library) {
+            Some(None) => continue,
+            Some(Some(library)) => format!("Only {library}'s own workers can run the jobs of {name}."),
+            None => format!("This dashboard has no queue {}.", clean(name)),
+        };
+        let advice = match known.iter().find(|facts| facts.library.is_none()) {
+            _ if is_chosen => Some(format!("Correct {HOW_TO_CHOOSE}.")),
+            Some(other) => {
+                Some(format!("Switch to a queue that pgwake can work on, such as {}.", other.name))
+            }
+            None => None,
+        };
+        return Err([why].into_iter().chain(advice).collect());
+    }
+    Ok(names)
+}
+
+fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
+    let mut lines = vec![format!("It claims and runs jobs of: {}.", queues.join(", "))];
+    if !app.setup.worker_queues.is_empty() {
+        lines.push(format!("That's set by {HOW_TO_CHOOSE}."));
+    } else if app.world.queues.len() > 1 {
+        lines.push("It stays on this queue when you look at another one.".to_owned());
+    }
+    if let Some(command) = &app.setup.runs {
+        lines.push(format!("For each job it runs: {command}"));
+        lines.push("This is real work: exit status 0 marks the job as done.".to_owned());
+    }
+    lines.push(format!("Handler: {handler}. Press w again to stop it."));
+    let intent = Some(Intent::StartWorker { queues });
+    Dialog::Text { title: "Start a worker in this program".to_owned(), lines, intent }
+}
+
+fn explanation(title: &str, lines: Vec<String>) -> Dialog {
+    Dialog::Text { title: title.to_owned(), lines, intent: None }
+}
