@@ -43,6 +43,9 @@ pub struct Library {
     /// A query that returns one channel name per row, the main channel first. For libraries that compute channel names
     /// or use one channel per queue.
     pub channels_sql: Option<String>,
+    /// Named pieces of SQL, which any string may use as `{name}`. A piece may use placeholders, but no other piece.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub sql: BTreeMap<String, String>,
     pub job: JobSql,
     /// The row sources for each of the library's states. No row may belong to two states.
     #[serde(deserialize_with = "read_states")]

@@ -63,7 +63,11 @@ impl Library {
             ("{id}", JOB_ID.to_owned()),
         ];
         let mut all = serde_json::to_value(self).ok()?;
-        change_strings(&mut all, &|text| Some(fill_placeholders(text, &names)));
+        let pieces: Vec<_> =
+            self.sql.iter().map(|(name, sql)| (format!("{{{name}}}"), sql.clone())).collect();
+        change_strings(&mut all, &|text| {
+            Some(fill_placeholders(&fill_placeholders(text, &pieces), &names))
+        });
         serde_json::from_value(all).ok()
     }
 
@@ -74,7 +78,7 @@ impl Library {
 }
 
 /// Fills in the placeholders of a text. Inserted names aren't searched again, because a schema may be named `{table}`.
-fn fill_placeholders(text: &str, names: &[(&str, String)]) -> String {
+fn fill_placeholders(text: &str, names: &[(impl AsRef<str>, String)]) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('{') {
@@ -82,7 +86,7 @@ fn fill_placeholders(text: &str, names: &[(&str, String)]) -> String {
         rest = &rest[at..];
         let (value, behind) = names
             .iter()
-            .find_map(|(name, value)| Some((value.as_str(), rest.strip_prefix(name)?)))
+            .find_map(|(name, value)| Some((value.as_str(), rest.strip_prefix(name.as_ref())?)))
             .unwrap_or(("{", &rest[1..]));
         out.push_str(value);
         rest = behind;
