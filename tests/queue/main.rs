@@ -16,6 +16,7 @@ mod enqueue;
 mod finish;
 mod job_actions;
 mod libraries;
+mod library_actions;
 mod migrate;
 mod operations;
 mod places;

@@ -1,4 +1,4 @@
-//! Handwritten fixtures of other queue libraries' tables. Each holds the same sixteen jobs.
+//! Handwritten fixtures of other queue libraries' tables.
 
 use pgwake::postgres::{Purpose, Session};
 use pgwake::queue::{Queue, open_all};
@@ -16,6 +16,10 @@ pub fn fixture(name: &str) -> &'static str {
         "oban" => include_str!("../peers/fixtures/oban.sql"),
         "underway" => include_str!("../peers/fixtures/underway.sql"),
         "pgmq" => include_str!("../peers/fixtures/pgmq.sql"),
+        "chancy" => include_str!("../peers/fixtures/chancy.sql"),
+        "awa" => include_str!("../peers/fixtures/awa.sql"),
+        "apalis" => include_str!("../peers/fixtures/apalis.sql"),
+        "absurd" => include_str!("../peers/fixtures/absurd.sql"),
         other => panic!("no fixture {other}"),
     }
 }

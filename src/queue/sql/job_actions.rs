@@ -154,12 +154,18 @@ impl LibraryBuilder<'_> {
     /// Sends one wake-up for each queue in which a job became ready.
     fn wake(&self, action: JobAction) -> String {
         let channel = self.l.wake_on.clone().or_else(|| self.p.channel.as_deref().map(quote_literal));
+        // In a library without queue names, each job type may have its own workers.
+        let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
+        let queue = match is_by_type && self.l.manual_wake_payload().is_none() {
+            true => "g.pgwake_kind",
+            false => "g.pgwake_queue",
+        };
         match (channel, &self.l.wake) {
             (Some(channel), Some(payload)) if action.wakes() => format!(
                 "woke as (\n  select pg_notify(w.channel, w.payload) from (\n    \
                    select ({channel})::text as channel, min(({payload})::text) as payload\n    \
                    from target g where exists (select from freed) and g.pgwake_outcome is null\n    \
-                   group by 1, g.pgwake_queue\n  ) w where $4::bool\n)",
+                   group by 1, {queue}\n  ) w where $4::bool\n)",
             ),
             _ => "woke as (select 1 where false)".to_owned(),
         }

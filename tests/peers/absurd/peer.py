@@ -122,7 +122,7 @@ async def counts():
         "ready": own["pending"],
         "scheduled": own["sleeping"],
         "running": own["running"],
-        "failed": own["failed"] + own["cancelled"],
+        "failed": own["failed"],
         "done": own["completed"],
     }
 

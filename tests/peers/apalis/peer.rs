@@ -96,7 +96,7 @@ impl Peer for Apalis {
             "ready": both("QUEUE_BACKLOG"),
             "scheduled": both("PENDING_JOBS") - both("QUEUE_BACKLOG"),
             "running": both("RUNNING_JOBS"),
-            "failed": both("FAILED_JOBS") + both("KILLED_JOBS"),
+            "failed": both("FAILED_JOBS"),
             "done": both("DONE_JOBS"),
         }))
     }

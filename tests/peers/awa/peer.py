@@ -106,7 +106,7 @@ async def counts():
         "ready": hot.get("available", 0),
         "scheduled": later,
         "running": hot.get("running", 0) + hot.get("waiting_external", 0),
-        "failed": hot.get("failed", 0) + hot.get("cancelled", 0),
+        "failed": hot.get("failed", 0),
         "done": hot.get("completed", 0),
     }
 

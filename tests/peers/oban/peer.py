@@ -92,7 +92,7 @@ async def counts():
         "ready": now.get("available", 0),
         "scheduled": now.get("scheduled", 0) + now.get("retryable", 0),
         "running": now.get("executing", 0),
-        "failed": now.get("discarded", 0) + now.get("cancelled", 0),
+        "failed": now.get("discarded", 0),
         "done": now.get("completed", 0),
     }
 
