@@ -85,6 +85,14 @@ pub(super) fn copy_data(data: &Path, folder: &Folder) -> Result<(), ServerError>
     run_to_end(command, b"")
 }
 
+/// Replaces a stopped server's data with that of the stopped server in `other`. The configuration stays.
+pub(super) fn swap_data(folder: &Folder, other: &Path) -> Result<(), ServerError> {
+    let mut command = server_command(Path::new("sh"), folder);
+    let script = r#"cp data/postgresql.conf "$1" && rm -rf data && mv "$1" data"#;
+    command.args(["-c", script, "sh"]).arg(other.join("data"));
+    run_to_end(command, b"")
+}
+
 pub(super) fn configuration(folder: &Folder, tcp: bool, more: &[(String, String)]) -> String {
     let sockets = folder.path().join("sock");
     let mut settings: Vec<(&str, &str)> = vec![

@@ -15,6 +15,7 @@ mod producers;
 mod reaper;
 pub mod server;
 mod shared_server;
+mod standby;
 mod workers;
 
 use std::collections::HashMap;
@@ -30,6 +31,7 @@ use tokio::task::{JoinError, JoinHandle, spawn_blocking};
 pub use binaries::Binaries;
 pub use error::ServerError;
 pub use server::{Halt, Options, Server};
+pub use standby::Standby;
 
 use crate::config;
 use crate::model::{Fault, Sink};

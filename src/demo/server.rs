@@ -121,6 +121,10 @@ impl Server {
         self.folder.path()
     }
 
+    pub(super) fn own_folder(&self) -> &Folder {
+        &self.folder
+    }
+
     /// Port for TCP, also part of the socket's name.
     pub fn port(&self) -> u16 {
         self.port

@@ -37,9 +37,7 @@ impl SharedServer {
     }
 
     fn conninfo(&self, database: &str) -> Result<Conninfo, DemoError> {
-        let conninfo = Some(self.ask(|server| server.conninfo(database))?);
-        // Ignore the environment: its PG variables are meant for other servers.
-        Ok(Conninfo::resolve(&postgres::Options { conninfo, ..postgres::Options::default() }, &|_| None)?)
+        conninfo_of(self.ask(|server| server.conninfo(database))?)
     }
 
     /// Calls `ask` with the server. Waits while the server restarts.
@@ -48,10 +46,10 @@ impl SharedServer {
     }
 
     /// Restarts or freezes the server, on a thread that may block.
-    pub(super) async fn control(
+    pub(super) async fn control<T: Send + 'static>(
         &self,
-        f: impl FnOnce(&mut Server) -> Result<(), ServerError> + Send + 'static,
-    ) -> Result<(), DemoError> {
+        f: impl FnOnce(&mut Server) -> Result<T, ServerError> + Send + 'static,
+    ) -> Result<T, DemoError> {
         let shared = self.clone();
         let run = move || Ok(f(shared.0.lock().as_mut().ok_or(DemoError::Ending)?)?);
         spawn_blocking(run).await?
@@ -60,4 +58,10 @@ impl SharedServer {
     pub(super) fn take(&self) -> Option<Server> {
         self.0.lock().take()
     }
+}
+
+/// Resolves a throwaway server's connection string. Ignores the environment: its PG variables are meant for other servers.
+pub(super) fn conninfo_of(text: String) -> Result<Conninfo, DemoError> {
+    let options = postgres::Options { conninfo: Some(text), ..postgres::Options::default() };
+    Ok(Conninfo::resolve(&options, &|_| None)?)
 }

@@ -8,7 +8,7 @@ use super::Stopper;
 use super::batches::change_all;
 use crate::model::{ActionEvent, Event, ShownJob, Sink};
 use crate::postgres::{Error, Session};
-use crate::queue::{Change, Queue};
+use crate::queue::{Change, HistoryPoint, HistoryWatch, Queue};
 use crate::text::{age, count};
 
 /// Size of the first batch. Each later batch is [`GROWTH`] times as large, up to [`LARGEST`].
@@ -41,6 +41,7 @@ struct Progress {
     waiting: u64,
     /// Why the retry ended early.
     stopped: Option<String>,
+    history: HistoryWatch,
 }
 
 pub(super) async fn retry(
@@ -74,6 +75,9 @@ impl Progress {
         stopper: &Stopper,
         sink: &dyn Sink,
     ) -> Result<(), Error> {
+        if self.stop_if_rewound(session, queue).await {
+            return Ok(());
+        }
         let retriable = queue.outcomes(session, batch).await?.failed;
         let tally = change_all(session, queue, change, batch, stopper, sink).await;
         self.tried += tally.handled;
@@ -86,6 +90,9 @@ impl Progress {
         let (mut last, mut last_change) = (String::new(), Instant::now());
         while self.waiting > 0 || last.is_empty() {
             let ends = queue.outcomes(session, batch).await?;
+            if self.stop_if_rewound(session, queue).await {
+                return Ok(());
+            }
             // Jobs that were skipped and stayed in the failed state didn't fail again.
             self.failed = failed + ends.failed.saturating_sub(retriable.saturating_sub(tally.done));
             self.waiting = ends.waiting;
@@ -115,6 +122,17 @@ impl Progress {
             self.stopped = Some("stopped, because jobs failed again".to_owned());
         }
         Ok(())
+    }
+
+    /// Stops the retry if the jobs' ids may belong to other jobs by now. A job that's gone would count as a success.
+    async fn stop_if_rewound(&mut self, session: &Session, queue: &Queue) -> bool {
+        let queues = std::slice::from_ref(queue);
+        let point = HistoryPoint::read(session, queues, self.history.asks_server()).await;
+        if !self.history.update(point, queues).queues.is_empty() {
+            self.stopped =
+                Some("stopped, because the table was truncated, rewritten or replaced".to_owned());
+        }
+        self.stopped.is_some()
     }
 
     /// A summary such as `stopped, because jobs failed again: 5 of 42 jobs retried, 2 succeeded, 3 failed again`.

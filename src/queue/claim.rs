@@ -54,13 +54,39 @@ pub struct Claim {
     pub jobs: Vec<Job>,
     /// Jobs whose lease expired on their last attempt: marked failed, not run.
     pub gave_up: u64,
+    /// The due time of each job.
+    pub due: Vec<Mark>,
     /// The latest due time among the jobs.
     pub last_due: Mark,
     /// Jobs that can't be claimed because the server rejects the change, for example by a constraint or a trigger. Later
     /// claims skip them for a while.
     pub refused: Vec<(String, ErrorDetails)>,
+    /// Ids of due jobs that were left, because their leases have expired so often that they may kill their worker. Each
+    /// should run alone.
+    pub suspects: Vec<String>,
     /// Execution time on the server, excluding network and commit.
     pub took: Duration,
+}
+
+impl Claim {
+    /// Adds the outcome of another statement of the same claim.
+    pub(super) fn merge(&mut self, other: Self) {
+        self.jobs.extend(other.jobs);
+        self.due.extend(other.due);
+        self.refused.extend(other.refused);
+        self.gave_up += other.gave_up;
+        self.took += other.took;
+        self.last_due = self.last_due.max(other.last_due);
+        self.sort();
+    }
+
+    fn sort(&mut self) {
+        let mut all: Vec<(Mark, Job)> = self.due.drain(..).zip(self.jobs.drain(..)).collect();
+        all.sort_by(|(due, job), (other_due, other)| {
+            due.0.total_cmp(&other_due.0).then_with(|| compare_ids(&job.id, &other.id))
+        });
+        (self.due, self.jobs) = all.into_iter().unzip();
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -94,6 +120,20 @@ impl ClaimRequest {
             token: new_token(),
         }
     }
+
+    /// The parameters of every claim statement.
+    fn args<'a>(&'a self, skipped_ids: &'a [&'a str], types: &'a [&'a str]) -> [Arg<'a>; 8] {
+        [
+            Arg::Int(i64::try_from(self.limit).unwrap_or(i64::MAX)),
+            Arg::Text(&self.holder),
+            Arg::Float(self.lease.as_secs_f64()),
+            Arg::Float(self.from.0),
+            Arg::Text(&self.token),
+            Arg::Texts(skipped_ids),
+            Arg::Texts(types),
+            Arg::Int(self.which.only_small.into()),
+        ]
+    }
 }
 
 /// Selects the jobs that a claim may take. The claim doesn't lock any other jobs.
@@ -104,9 +144,15 @@ pub struct JobFilter {
     pub except: Vec<String>,
     /// Only jobs whose payload is small enough to be sent with the claim.
     pub only_small: bool,
+    /// Skip the jobs with these ids.
+    pub except_ids: Vec<String>,
 }
 
 impl JobFilter {
+    fn skipped_ids<'a>(&'a self, refused: &'a [String]) -> Vec<&'a str> {
+        self.except_ids.iter().chain(refused).map(String::as_str).collect()
+    }
+
     /// The types to pass as a parameter. `true`: only these are wanted; `false`: all but these.
     fn types(&self) -> (Vec<&str>, bool) {
         let Some(wanted) = &self.types else {
@@ -173,22 +219,54 @@ pub enum NextDue {
 const STANDSTILL: Duration = Duration::from_secs(30);
 
 impl Queue {
-    /// Claims up to `request.limit` due jobs. If the session is lost, the server may have claimed jobs or may still
-    /// do so: see [`Queue::undo_claim`].
+    /// Claims up to `request.limit` due jobs. In a table that counts crashes, at most one of them is a
+    /// [suspect](Claim::suspects). If the session is lost, the server may have claimed jobs or may still do so: see
+    /// [`Queue::undo_claim`].
     pub async fn claim_with(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
-        let skipped = self.inner.refused.ids();
-        let skipped: Vec<&str> = skipped.iter().map(String::as_str).collect();
+        let mut claim = self.claim_unsuspected(session, request).await?;
+        let most = if self.profile().counts_crashes() { 1 } else { request.limit };
+        let suspects: Vec<String> = claim.suspects.drain(..most.min(claim.suspects.len())).collect();
+        for id in suspects {
+            match self.claim_by_id(session, request, &id).await {
+                Ok(one) => claim.merge(one),
+                Err(e) if claim.jobs.is_empty() || e.is_session_lost() => return Err(e),
+                // Don't lose the jobs that were claimed already.
+                Err(_) => break,
+            }
+        }
+        Ok(claim)
+    }
+
+    /// Claims one job if it's due, even if it's a suspect. Ignores the request's filter and limit.
+    pub(crate) async fn claim_by_id(
+        &self,
+        session: &Session,
+        request: &ClaimRequest,
+        id: &str,
+    ) -> Result<Claim, Error> {
+        let mut args = request.args(&[], &[]);
+        (args[0], args[3], args[5]) = (Arg::Int(1), Arg::Float(Mark::HEAD.0), Arg::Text(id));
+        let mut claim = match self.run_claim(session, &self.inner.sql.claim_one, &args).await {
+            Err(e) if e.is_about_a_row() => {
+                self.inner.refused.add([id.to_owned()].into_iter());
+                Claim { refused: vec![(id.to_owned(), e.details())], ..Claim::default() }
+            }
+            claimed => claimed?,
+        };
+        claim.jobs.iter_mut().for_each(|job| job.lease = request.lease);
+        Ok(claim)
+    }
+
+    /// Like [`Queue::claim_with`], but leaves all suspects to the caller.
+    pub(crate) async fn claim_unsuspected(
+        &self,
+        session: &Session,
+        request: &ClaimRequest,
+    ) -> Result<Claim, Error> {
+        let refused = self.inner.refused.ids();
+        let skipped = request.which.skipped_ids(&refused);
         let (types, is_typed) = request.which.types();
-        let args = [
-            Arg::Int(i64::try_from(request.limit).unwrap_or(i64::MAX)),
-            Arg::Text(&request.holder),
-            Arg::Float(request.lease.as_secs_f64()),
-            Arg::Float(request.from.0),
-            Arg::Text(&request.token),
-            Arg::Texts(&skipped),
-            Arg::Texts(&types),
-            Arg::Int(request.which.only_small.into()),
-        ];
+        let args = request.args(&skipped, &types);
         let sql = &self.inner.sql;
         let claim = match (request.due.is_empty(), request.only_waiting, is_typed) {
             (false, _, false) => &sql.claim_due_at,
@@ -206,7 +284,7 @@ impl Queue {
         let claimed = self.run_claim(session, claim, &with_due).await;
         let mut claim = match claimed {
             // One bad row must not block the others, so find out which it is.
-            Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, &args, e).await?,
+            Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, &args, &skipped, e).await?,
             claimed => claimed?,
         };
         claim.jobs.iter_mut().for_each(|job| job.lease = request.lease);
@@ -221,7 +299,9 @@ impl Queue {
     ) -> Result<Claim, Error> {
         let lines = session.query_prepared(sql, args).await?;
         let mut claim = Claim::default();
-        let mut ordered = Vec::with_capacity(lines.len());
+        if let Some(suspects) = lines.first().and_then(|line| line.cell(15)) {
+            claim.suspects = serde_json::from_str(suspects).unwrap_or_default();
+        }
         for line in &lines {
             claim.gave_up = line.number(12).unwrap_or(0);
             claim.took = Duration::try_from_secs_f64(line.number(13).unwrap_or(0.0)).unwrap_or_default();
@@ -254,10 +334,10 @@ impl Queue {
             };
             let due: f64 = line.number(10).unwrap_or(f64::NEG_INFINITY);
             claim.last_due = claim.last_due.max(Mark(due));
-            ordered.push((due, job));
+            claim.due.push(Mark(due));
+            claim.jobs.push(job);
         }
-        ordered.sort_by(|a, b| a.0.total_cmp(&b.0).then_with(|| compare_ids(&a.1.id, &b.1.id)));
-        claim.jobs = ordered.into_iter().map(|(_, job)| job).collect();
+        claim.sort();
         Ok(claim)
     }
 
@@ -287,8 +367,8 @@ impl Queue {
         which: &JobFilter,
         only_waiting: bool,
     ) -> Result<NextDue, Error> {
-        let skipped = self.inner.refused.ids();
-        let skipped: Vec<&str> = skipped.iter().map(String::as_str).collect();
+        let refused = self.inner.refused.ids();
+        let skipped = which.skipped_ids(&refused);
         let (types, is_typed) = which.types();
         let sql = &self.inner.sql;
         let sql = match (only_waiting, is_typed) {

@@ -23,10 +23,12 @@ pub struct LostClaim {
 /// then drops anything it hasn't forwarded, and the server cancels a statement after 15 s.
 const OVER_BEHIND_POOLER: Duration = Duration::from_secs(30);
 
-/// Terminates the backend that received a claim. A backend that started later merely reuses the pid, and is spared.
+/// Terminates the backend that received a claim. A backend that started later merely reuses the pid, and is spared. So is
+/// one with another name: after a fail-over, the pid may belong to any older session of the new server.
 const END_BACKEND: &str = "\
 select count(pg_terminate_backend(pid)) from pg_stat_activity
-where pid = $1 and usename = session_user and backend_start < clock_timestamp() - make_interval(secs => $2)";
+where pid = $1 and usename = session_user and application_name = current_setting('application_name')
+  and backend_start < clock_timestamp() - make_interval(secs => $2)";
 
 impl Queue {
     /// Gives back the jobs of a lost claim with their due times unchanged. The attempt doesn't count. Returns the

@@ -25,7 +25,7 @@ impl Refused {
         all.keys().cloned().collect()
     }
 
-    fn add(&self, ids: impl Iterator<Item = String>) {
+    pub(super) fn add(&self, ids: impl Iterator<Item = String>) {
         let mut all = self.0.lock();
         for id in ids {
             if all.len() < MAX_SKIPPED {
@@ -40,6 +40,11 @@ impl Queue {
         self.inner.refused.ids().len()
     }
 
+    /// Lets claims try the refused ids again, because they may belong to other jobs by now.
+    pub(crate) fn forget_refused(&self) {
+        self.inner.refused.0.lock().clear();
+    }
+
     /// Claims jobs one at a time after a bad row made a batch claim fail. `pick` selects the candidate ids, and `args`
     /// are the batch claim's arguments.
     ///
@@ -50,10 +55,11 @@ impl Queue {
         session: &Session,
         pick: &str,
         args: &[Arg<'_>; 8],
+        skipped: &[&str],
         refused: Error,
     ) -> Result<Claim, Error> {
         let sql = &self.inner.sql;
-        let mut skipped = self.inner.refused.ids();
+        let mut skipped: Vec<String> = skipped.iter().map(|id| (*id).to_owned()).collect();
         let mut all = Claim::default();
         while all.refused.len() < MAX_TRIED {
             let skip: Vec<&str> = skipped.iter().map(String::as_str).collect();
@@ -64,12 +70,7 @@ impl Queue {
                 let mut one = *args;
                 one[5] = Arg::Text(id);
                 match self.run_claim(session, &sql.claim_one, &one).await {
-                    Ok(claim) => {
-                        all.gave_up += claim.gave_up;
-                        all.took += claim.took;
-                        all.last_due = all.last_due.max(claim.last_due);
-                        all.jobs.extend(claim.jobs);
-                    }
+                    Ok(claim) => all.merge(claim),
                     Err(e) if e.is_about_a_row() => all.refused.push((id.clone(), e.details())),
                     // Don't lose the jobs that were claimed already.
                     Err(e) if !all.jobs.is_empty() && !e.is_session_lost() => return Ok(all),

@@ -21,7 +21,7 @@ use crate::model::{
     Session as Listed, TableLock, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
-use crate::queue::{self, CappedCounts, Claimable, Part, Queue};
+use crate::queue::{self, CappedCounts, Claimable, HistoryPoint, HistoryWatch, Part, Queue};
 
 #[derive(Default)]
 pub(super) struct History {
@@ -47,6 +47,14 @@ const MAX_LOCK_CHECKS: i64 = 20;
 const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
 const MIN_BLOCKER_AGE_S: f64 = 2.0;
+
+/// Follows the history of the server and its tables from pass to pass.
+#[derive(Default)]
+pub(super) struct Rewinds {
+    watch: HistoryWatch,
+    /// Changes that haven't become events yet.
+    pub(super) notes: Vec<String>,
+}
 
 pub(super) type Histories = HashMap<String, History>;
 
@@ -189,6 +197,7 @@ pub(super) async fn run_pass(
     session: &Session,
     queues: &[Queue],
     histories: &mut Histories,
+    rewinds: &mut Rewinds,
     sampling: &Sampling,
     thresholds: &Thresholds,
     number: u64,
@@ -215,9 +224,10 @@ pub(super) async fn run_pass(
     let run = async {
         let server =
             ask_server(session, &queues, long_transaction, probe_timeout, needs_blockers, &lockers);
-        join!(server, join_all(queues.iter().map(ask)))
+        let point = HistoryPoint::read(session, &queues, rewinds.watch.asks_server());
+        join!(server, join_all(queues.iter().map(ask)), point)
     };
-    let ((server, answers), worked_ms) = server_figures::measure(session, probe_timeout, run).await;
+    let ((server, answers, point), worked_ms) = server_figures::measure(session, probe_timeout, run).await;
     let server = server?;
     let clock = server.clock;
     if let Some(loss) = session.ended().borrow().clone() {
@@ -228,6 +238,8 @@ pub(super) async fn run_pass(
         interval_ms: u64::try_from(sampling.interval.as_millis()).unwrap_or(u64::MAX),
         effective_ms: 0,
     };
+    let change = rewinds.watch.update(point, &queues);
+    rewinds.notes.extend(change.notes);
     let samples = queues
         .iter()
         .zip(answers)
@@ -235,7 +247,16 @@ pub(super) async fn run_pass(
         .map(|(i, (queue, answers))| {
             let history = histories.entry(queue.name().to_owned()).or_default();
             move_mark(queue, history, &answers, clock.now, probe_timeout);
+            let is_rewound = change.queues.contains(&i);
+            if is_rewound {
+                history.counts.clear();
+                history.low_mark = LowMark::default();
+            }
             let mut sample = build_sample(queue, history, answers, &server, i);
+            if is_rewound {
+                // This pass may have counted the jobs just before the change.
+                history.counts.clear();
+            }
             sample.pass = number;
             sample.cost = cost;
             history.last = Some(sample.clone());

@@ -10,7 +10,7 @@ use tokio::join;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::fast::{Histories, run_pass};
+use super::fast::{Histories, Rewinds, run_pass};
 use super::server_figures::{self, ReadOnlyDefault};
 use super::standby;
 use crate::config::{Sampling, Thresholds};
@@ -59,6 +59,7 @@ pub struct Sampler {
     /// Names of all queues that have ever been found. Missing ones are searched for again.
     known: BTreeSet<String>,
     histories: Histories,
+    rewinds: Rewinds,
     passes: u64,
     successful: u64,
     /// The session is lost, and that has been reported.
@@ -78,6 +79,7 @@ impl Sampler {
             known: open.names().collect(),
             open,
             histories: Histories::default(),
+            rewinds: Rewinds::default(),
             passes: 0,
             successful: 0,
             is_lost: false,
@@ -109,6 +111,7 @@ impl Sampler {
                     &self.open.session,
                     &self.open.queues,
                     &mut self.histories,
+                    &mut self.rewinds,
                     &sampling,
                     &thresholds,
                     self.passes,
@@ -240,6 +243,9 @@ impl Sampler {
                     (samples, pause.unwrap_or(self.setup.sampling.interval))
                 }
             };
+            for text in self.rewinds.notes.drain(..) {
+                sink.emit(Event::Note(Note { warn: true, text }));
+            }
             for sample in samples {
                 sink.emit(Event::Sample(Box::new(sample)));
             }

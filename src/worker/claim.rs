@@ -1,13 +1,13 @@
 //! Claims jobs for the handlers, and finds out whether a queue has more.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::inflight::Stage;
 use super::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use super::served_queue::ServedQueue;
-use super::sessions::{NextDueCheck, Outcome, SentClaim, SessionId, SessionSlot};
+use super::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
-use crate::postgres::{Backoff, Error};
+use crate::postgres::{Backoff, Error, Session};
 use crate::queue::{self, Claim, ClaimRequest, JobFilter, Mark, NextDue};
 
 /// A job is claimed ahead only if a handler will probably start it within `AHEAD` and within 1/`AHEAD_OF_LEASE` of its
@@ -25,9 +25,14 @@ impl Run {
     pub(super) async fn send_claims(&mut self, now: Instant) {
         // Opens the next window, even if nothing can be claimed now.
         self.budget.left(now);
+        self.claim_suspect(now);
+        if self.suspects.holds_claims_until(now).is_some() {
+            return;
+        }
         while let Some(at) = self.next_queue() {
-            let is_free = |slot: &SessionSlot| slot.session.is_some() && !slot.claiming;
-            let Some(slot) = self.slots.iter().position(is_free) else { return };
+            if self.free_to_claim().is_none() {
+                return;
+            }
             let requested: usize = self.served.iter().map(ServedQueue::requested_jobs).sum();
             let s = self.setup.settings;
             let room = self.room().saturating_sub(requested);
@@ -46,17 +51,30 @@ impl Run {
             if limit == 0 {
                 return;
             }
-            let Some((id, session)) = self.slots[slot].live() else { return };
-            self.slots[slot].claiming = true;
+            let Some((id, session)) = self.free_to_claim() else { return };
             self.turn = at + 1;
             let sent = self.new_claim(at, limit, (!session.is_behind_pooler()).then(|| session.pid()));
-            let queue = self.served[at].queue.clone();
-            self.answers.add(id, async move {
-                let outcome = queue.claim_with(&session, &sent.request).await;
-                let took = sent.sent_at.elapsed();
-                Outcome::Claimed(sent, took, outcome)
-            });
+            self.send_claim(id, session, sent);
         }
+    }
+
+    pub(super) fn free_to_claim(&self) -> Option<(SessionId, Arc<Session>)> {
+        self.slots.iter().filter(|slot| !slot.claiming).find_map(|slot| slot.live())
+    }
+
+    pub(super) fn send_claim(&mut self, id: SessionId, session: Arc<Session>, sent: SentClaim) {
+        self.slots[id.slot].claiming = true;
+        let served = &mut self.served[sent.queue];
+        served.claims.push(sent.clone());
+        let queue = served.queue.clone();
+        self.answers.add(id, async move {
+            let outcome = match &sent.suspect {
+                Some(job) => queue.claim_by_id(&session, &sent.request, job).await,
+                None => queue.claim_unsuspected(&session, &sent.request).await,
+            };
+            let took = sent.sent_at.elapsed();
+            Outcome::Claimed(sent, took, outcome)
+        });
     }
 
     /// The queues take turns, so that a large backlog in one doesn't hold up the others.
@@ -67,7 +85,7 @@ impl Run {
 
     /// How many more jobs to claim: one per free handler, plus some ahead. Unrecorded results count toward an overall
     /// limit, so that they don't pile up.
-    fn room(&self) -> usize {
+    pub(super) fn room(&self) -> usize {
         let s = self.setup.settings;
         let stock = 2 * s.batch * self.slots.len();
         let time = AHEAD.min(s.lease / AHEAD_OF_LEASE);
@@ -80,6 +98,7 @@ impl Run {
 
     fn new_claim(&mut self, at: usize, limit: usize, pid: Option<i32>) -> SentClaim {
         let sent_at = Instant::now();
+        let except_ids = self.ids_to_skip(at, sent_at);
         let served = &mut self.served[at];
         let late = served.take_late();
         let (lookback, from, due) = match late {
@@ -100,12 +119,17 @@ impl Run {
             except: unknown.chain(&served.paused).cloned().collect(),
             // While large payloads are queued, claim only small jobs, so that they aren't held up.
             only_small: self.inflight.has_large(),
+            except_ids,
         };
         let request = ClaimRequest::new(&self.setup.name, limit, self.setup.settings.lease);
         let request = ClaimRequest { from, due, which, only_waiting: lookback.is_none(), ..request };
-        let sent = SentClaim { queue: at, request, pid, reason, sent_at, lookback };
-        served.claims.push(sent.clone());
-        sent
+        SentClaim { queue: at, request, pid, reason, sent_at, lookback, suspect: None }
+    }
+
+    fn ids_to_skip(&self, at: usize, now: Instant) -> Vec<String> {
+        let mut ids = self.inflight.ids_to_skip(at, self.served[at].has_unique_tokens(), now);
+        ids.extend(self.suspects.ids_in(at));
+        ids
     }
 
     fn finish_claiming(&mut self, id: SessionId) {
@@ -128,7 +152,7 @@ impl Run {
             return;
         };
         served.claims.swap_remove(open);
-        let claim = match outcome {
+        let mut claim = match outcome {
             Ok(claim) => claim,
             Err(error) => {
                 if let (Error::Deadline(_), Some(lookback)) = (&error, sent.lookback) {
@@ -144,10 +168,13 @@ impl Run {
                 return;
             }
         };
-        let (took, taken) = (claim.took, claim.jobs.len() + claim.gave_up as usize);
+        let (took, taken) = (claim.took, claim.jobs.len() + claim.gave_up as usize + claim.suspects.len());
+        self.suspects.add(sent.queue, std::mem::take(&mut claim.suspects), Instant::now());
         self.backoff = Backoff::default();
         self.budget.spend(claim.jobs.len() as u64);
-        served.move_mark(&sent, &claim, taken >= sent.request.limit);
+        if sent.suspect.is_none() {
+            served.move_mark(&sent, &claim, taken >= sent.request.limit);
+        }
         served.claim_limit = served.claim_limit.saturating_add(1);
         served.claims_refused = false;
         let queue = served.queue.name().to_owned();
@@ -159,11 +186,15 @@ impl Run {
             self.emit(WorkerEvent::Exhausted { queue, jobs: claim.gave_up });
         }
         self.report_recovery(&sent, claim.jobs.len() as u64);
+        if let Some(job) = claim.jobs.first().filter(|_| sent.suspect.is_some()) {
+            let why = "because its lease has expired before and it may be what kills workers";
+            self.warn(sent.queue, format!("running job {} apart from others, {why}", job.id));
+        }
         if taken > 0 {
             self.take_jobs(&sent, claim);
         }
         // Claiming again right away only pays off if this claim was at least half full.
-        if 2 * taken < sent.request.limit {
+        if 2 * taken < sent.request.limit && sent.suspect.is_none() {
             self.check_next_due(id, &sent, taken > 0, took);
         }
     }
@@ -209,15 +240,10 @@ impl Run {
         }
         for mut job in claim.jobs {
             job.reason = Some(reason);
-            // This worker may have lost its lease on the job and now claimed the job again.
-            let before = self.inflight.get(&(at, job.id.clone())).map(|job| &job.stage);
-            let is_done = matches!(before, Some(Stage::Ended(Ok(()))));
-            if is_done {
-                self.inflight.remove(&(at, job.id.clone()));
-            } else if before.is_some() {
-                self.stop_lost(at, &job.id, "renew");
+            let id = job.id.clone();
+            if let Some(earlier) = self.inflight.insert(at, job, sent.sent_at, lease) {
+                self.report_lost(at, &id, &earlier, earlier.stage.last_step());
             }
-            self.inflight.insert(at, job, sent.sent_at, lease, is_done);
         }
     }
 
@@ -234,11 +260,11 @@ impl Run {
             let (handler, tasks) = (&self.handler, &mut self.tasks);
             let started = self.inflight.start_next(|key, job| {
                 let handler = handler.clone();
-                let (token, job_type) = (job.token.clone(), job.job_type.clone());
+                let job_type = job.job_type.clone();
                 tasks.spawn(async move {
                     let began = Instant::now();
                     let result = handler.start(job).await;
-                    HandlerResult { key, token, job_type, result, took: began.elapsed() }
+                    HandlerResult { key, job_type, result, took: began.elapsed() }
                 })
             });
             if !started {

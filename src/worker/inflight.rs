@@ -30,6 +30,20 @@ impl Stage {
         matches!(self, Self::Waiting | Self::Fetching(_))
     }
 
+    /// The worker's last step, for the event of a lost lease.
+    pub(super) fn last_step(&self) -> &'static str {
+        match self {
+            Self::Ended(Ok(())) => "done",
+            Self::Ended(Err(error)) if error.is_later() => "later",
+            Self::Ended(Err(_)) => "failed",
+            _ => "renew",
+        }
+    }
+
+    fn is_run_by(&self, task: Id) -> bool {
+        matches!(self, Self::Running(handler) if handler.id() == task)
+    }
+
     pub(super) fn has_ended(&self) -> bool {
         matches!(self, Self::Ended(_))
     }
@@ -52,6 +66,8 @@ pub(super) struct ClaimedJob {
     is_refused: bool,
     /// The result was sent but no response arrived, so it may or may not have been recorded.
     pub unanswered: bool,
+    /// The server's history has changed since the claim, so the job may have vanished.
+    pub may_be_rewound: bool,
     /// Size of a payload that was fetched separately.
     fetched_bytes: usize,
 }
@@ -145,31 +161,58 @@ impl InFlight {
         self.jobs.iter().filter(move |((at, _), _)| *at == queue).map(|((_, id), job)| (id.as_str(), job))
     }
 
-    /// Adds a job whose claim was sent at `sent`. With `is_done`, the job is recorded as done without running again.
-    pub(super) fn insert(&mut self, queue: usize, job: Job, sent: Instant, lease: Duration, is_done: bool) {
+    /// Ids that a claim on this queue must skip. The results of these jobs are sent first, and only their tokens can show
+    /// whether the rows are still the same jobs.
+    ///
+    /// Without unique tokens that's every job, because a new claim of the same id could get the same token. Otherwise it's
+    /// the finished jobs whose lease may have expired, which would run again for no reason.
+    pub(super) fn ids_to_skip(&self, queue: usize, has_unique_tokens: bool, now: Instant) -> Vec<String> {
+        let is_skipped =
+            |job: &ClaimedJob| !has_unique_tokens || job.stage.has_ended() && job.stop_at <= now;
+        self.in_queue(queue).filter(|(_, job)| is_skipped(job)).map(|(id, _)| id.to_owned()).collect()
+    }
+
+    /// Adds a job whose claim was sent at `sent`. Returns an earlier claim of the same id, whose handler is stopped and
+    /// whose result is dropped: after a fail-over or a restore, it may have been another job.
+    pub(super) fn insert(
+        &mut self,
+        queue: usize,
+        job: Job,
+        sent: Instant,
+        lease: Duration,
+    ) -> Option<ClaimedJob> {
         let key = (queue, job.id.clone());
+        let earlier = self.remove(&key);
         let claimed = ClaimedJob {
             token: job.token.clone(),
             attempt: job.attempt.unwrap_or(1),
             renew_at: sent + lease / 3,
             stop_at: sent + usable(lease),
-            stage: if is_done { Stage::Ended(Ok(())) } else { Stage::Waiting },
+            stage: Stage::Waiting,
             job: Some(Box::new(job)),
             is_recording: false,
             is_refused: false,
             unanswered: false,
+            may_be_rewound: false,
             fetched_bytes: 0,
         };
         let sooner = |at: Option<Instant>, new: Instant| Some(at.map_or(new, |at| at.min(new)));
         self.leases_at = sooner(self.leases_at, claimed.renew_at);
         self.first_stop = sooner(self.first_stop, claimed.stop_at);
         self.jobs.insert(key.clone(), claimed);
-        if is_done {
-            self.ended.push(key);
-            self.ended_since.get_or_insert(sent);
-        } else {
-            self.enqueue(key);
+        self.enqueue(key);
+        earlier
+    }
+
+    /// Marks a queue's jobs after its history has changed, and has their leases checked at once.
+    pub(super) fn set_rewound(&mut self, queue: usize, now: Instant) {
+        for (_, job) in self.jobs.iter_mut().filter(|((at, _), _)| *at == queue) {
+            job.may_be_rewound = true;
+            if matches!(job.stage, Stage::Running(_)) {
+                job.renew_at = job.renew_at.min(now);
+            }
         }
+        self.update_deadlines();
     }
 
     fn enqueue(&mut self, key: Key) {
@@ -211,9 +254,8 @@ impl InFlight {
         true
     }
 
-    pub(super) fn find_by_task(&self, task: Id) -> Option<(Key, String)> {
-        let runs = |job: &ClaimedJob| matches!(&job.stage, Stage::Running(handler) if handler.id() == task);
-        self.jobs.iter().find(|(_, job)| runs(job)).map(|(key, job)| (key.clone(), job.token.clone()))
+    pub(super) fn find_by_task(&self, task: Id) -> Option<Key> {
+        self.jobs.iter().find(|(_, job)| job.stage.is_run_by(task)).map(|(key, _)| key.clone())
     }
 
     /// Removes a job and stops its handler.
@@ -237,15 +279,32 @@ impl InFlight {
         self.remove(key)
     }
 
-    /// Stores a job's result, unless the job was claimed again under another token.
-    pub(super) fn set_ended(
+    /// Stores the result of the handler that ran as `task`. Drops it if that handler was stopped meanwhile, because the
+    /// key may stand for a later claim by now.
+    pub(super) fn set_handled(
         &mut self,
         key: Key,
-        token: &str,
+        task: Id,
         result: Result<(), HandlerError>,
         now: Instant,
     ) {
-        if let Some(claimed) = self.get_claim(&key, token) {
+        if self.jobs.get(&key).is_some_and(|job| job.stage.is_run_by(task)) {
+            self.set_ended(key, result, now);
+        }
+    }
+
+    /// Whether a payload is being fetched for this claim.
+    pub(super) fn is_fetching(&self, key: &Key, token: &str) -> bool {
+        self.jobs.get(key).is_some_and(|job| job.token == token && matches!(job.stage, Stage::Fetching(_)))
+    }
+
+    /// Ends a job whose handler can't start.
+    pub(super) fn set_failed(&mut self, key: Key, error: HandlerError, now: Instant) {
+        self.set_ended(key, Err(error), now);
+    }
+
+    fn set_ended(&mut self, key: Key, result: Result<(), HandlerError>, now: Instant) {
+        if let Some(claimed) = self.jobs.get_mut(&key) {
             claimed.stage = Stage::Ended(result);
             self.ended.push(key);
             self.ended_since.get_or_insert(now);
@@ -360,7 +419,7 @@ impl InFlight {
 
     /// Lets a job's lease expire because the server refuses its result. Otherwise such jobs would use up the worker's
     /// capacity. Returns `false` if renewal had already stopped.
-    pub(super) fn stop_renewing(&mut self, key: &Key) -> bool {
-        self.jobs.get_mut(key).is_some_and(|job| !std::mem::replace(&mut job.is_refused, true))
+    pub(super) fn stop_renewing(&mut self, key: &Key, token: &str) -> bool {
+        self.get_claim(key, token).is_some_and(|job| !std::mem::replace(&mut job.is_refused, true))
     }
 }

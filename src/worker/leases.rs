@@ -117,12 +117,17 @@ impl Run {
     }
 
     /// Counts and reports a lost lease. No other worker can take the job before the lease expires. So if the lease is
-    /// gone earlier and a result was sent without a response, that result must have been recorded.
+    /// gone earlier and a result was sent without a response, that result must have been recorded, unless the server's
+    /// history has changed.
     pub(super) fn report_lost(&mut self, at: usize, id: &str, job: &ClaimedJob, what: &str) {
+        self.history.check_soon();
         let served = &mut self.served[at];
+        // Claims may have skipped this id.
+        served.scan_by(Instant::now());
         let counters = &mut served.stats.counters;
         if let Stage::Ended(result) = &job.stage
             && job.unanswered
+            && !job.may_be_rewound
             && Instant::now() < job.stop_at
         {
             match result {

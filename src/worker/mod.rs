@@ -11,11 +11,14 @@
 //!
 //! A Rust service embeds it with a [`Handler`] of its own; see `examples/embed.rs`.
 
+#[cfg(test)]
+mod bookkeeping_test;
 mod budget;
 mod claim;
 mod debounce;
 mod exec;
 mod handler;
+mod history;
 mod inflight;
 mod leases;
 mod lookbacks;
@@ -30,6 +33,7 @@ mod sessions;
 mod shutdown;
 mod stats;
 mod steps;
+mod suspects;
 mod wakeups;
 
 use std::sync::Arc;

@@ -44,11 +44,13 @@ impl Run {
         payload: Result<Option<String>, HandlerError>,
     ) {
         match payload {
+            // The id was claimed again since.
+            _ if !self.inflight.is_fetching(&key, token) => {}
             Ok(Some(payload)) => self.inflight.set_payload(key, token, payload),
             Ok(None) => self.stop_lost(key.0, &key.1, "payload"),
             Err(error) => {
                 self.warn(key.0, &error);
-                self.inflight.set_ended(key, token, Err(error), Instant::now());
+                self.inflight.set_failed(key, error, Instant::now());
             }
         }
         if !self.inflight.has_large() {

@@ -32,19 +32,20 @@ impl Run {
     fn handler_ended(&mut self, joined: Result<(Id, HandlerResult), JoinError>) {
         let now = Instant::now();
         match joined {
-            Ok((_, ended)) => {
+            Ok((task, ended)) => {
                 self.pace.record(ended.took);
                 if ended.result.as_ref().is_err_and(HandlerError::is_unknown_type) {
                     self.skip_type(ended.key.0, ended.job_type, now);
                 }
-                self.inflight.set_ended(ended.key, &ended.token, ended.result, now);
+                self.inflight.set_handled(ended.key, task, ended.result, now);
             }
             Err(error) if error.is_cancelled() => {}
             Err(error) => {
-                let Some((key, token)) = self.inflight.find_by_task(error.id()) else { return };
+                let task = error.id();
+                let Some(key) = self.inflight.find_by_task(task) else { return };
                 let text = error.try_into_panic().map_or("unknown".to_owned(), |panic| panic_text(&*panic));
                 let error = HandlerError::new(format!("the handler panicked: {text}"));
-                self.inflight.set_ended(key, &token, Err(error), now);
+                self.inflight.set_handled(key, task, Err(error), now);
             }
         }
     }
@@ -147,7 +148,8 @@ impl Run {
         let refused = finished.refused.iter().map(|(id, _)| id);
         let again: HashSet<&str> = finished.busy.iter().chain(refused).map(String::as_str).collect();
         for (id, loss) in &finished.refused {
-            if self.inflight.stop_renewing(&(at, id.clone())) {
+            let Some(result) = results.all.iter().find(|result| result.id == *id) else { continue };
+            if self.inflight.stop_renewing(&(at, id.clone()), &result.token) {
                 self.warn(
                     at,
                     format!("can't record the result of job {id}: {loss}; trying until its lease ends"),

@@ -104,6 +104,10 @@ impl Deferrals {
         *count = count.saturating_add(1);
     }
 
+    pub(super) fn forget_queue(&mut self, queue: usize) {
+        self.0.retain(|(at, _), _| *at != queue);
+    }
+
     pub(super) fn forget(&mut self, key: &Key) {
         self.0.remove(key);
     }

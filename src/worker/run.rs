@@ -18,11 +18,13 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::budget::Budget;
 use super::debounce::Debounce;
 use super::handler::{AnyHandler, HandlerError};
+use super::history::HistoryCheck;
 use super::inflight::{InFlight, Key, time_asleep};
 use super::results::Deferrals;
 use super::served_queue::ServedQueue;
 use super::sessions::{Answer, Answers, Outcome, SessionId, SessionSlot};
 use super::stats::{CLAIMS_WINDOW, Pace, RECOVERY_WINDOW, Times};
+use super::suspects::Suspects;
 use super::{Setup, Summary};
 use crate::model::{Event, Note, Phases, Sink, VERSION, Wake, WorkerEvent, WorkerRow};
 use crate::postgres::{Backoff, Error, ListenState, Listener, Session};
@@ -56,7 +58,6 @@ async fn read_paused(queues: &[Queue], session: &Session) -> Vec<Option<Vec<Stri
 
 pub(super) struct HandlerResult {
     pub key: Key,
-    pub token: String,
     pub job_type: String,
     pub result: Result<(), HandlerError>,
     pub took: Duration,
@@ -109,6 +110,8 @@ pub(super) struct Run {
     pub(super) recovery: Times,
     pub(super) pace: Pace,
     pub(super) deferrals: Deferrals,
+    pub(super) suspects: Suspects,
+    pub(super) history: HistoryCheck,
     /// The session for large payloads. A running fetch takes it out of this field.
     pub(super) payload_session: Option<Session>,
     /// Finished jobs that could not be recorded.
@@ -172,6 +175,8 @@ impl Run {
             recovery: Times::default(),
             pace: Pace::default(),
             deferrals: Deferrals::default(),
+            suspects: Suspects::default(),
+            history: HistoryCheck::default(),
             payload_session: None,
             unrecorded: 0,
             is_reporting: false,
@@ -262,6 +267,7 @@ impl Run {
     /// Does all work that is due. The caller cancels it if it outlasts a stop request's timeout or a lease.
     async fn step(&mut self, now: Instant) {
         self.ensure_sessions(now);
+        self.check_history();
         // Record results first. After an outage their leases may have expired, so the jobs could be claimed again.
         self.record_results(now);
         self.start_handlers();
@@ -324,13 +330,19 @@ impl Run {
             }
             Outcome::SessionEnded(error) => self.session_lost(id, &error),
             Outcome::Reported(report, paused) => {
-                for (served, paused) in self.served.iter_mut().zip(paused) {
-                    paused.into_iter().for_each(|paused| served.set_paused(paused, Instant::now()));
+                for (at, paused) in paused.into_iter().enumerate() {
+                    let Some(paused) = paused.filter(|now| *now != self.served[at].paused) else {
+                        continue;
+                    };
+                    // Claims find the suspects again, unless they're paused.
+                    self.suspects.forget_queue(at);
+                    self.served[at].set_paused(paused, Instant::now());
                 }
                 self.reported(id, report);
             }
             Outcome::Claimed(sent, took, outcome) => self.claim_answered(id, sent, took, outcome),
             Outcome::NextDueChecked(check, earliest) => self.next_due_checked(id, &check, earliest),
+            Outcome::HistoryRead(point) => self.history_read(point),
             Outcome::ClaimUndone(queue, jobs) => self.claim_undone(queue, jobs),
             Outcome::PayloadFetched(key, token, payload, session) => {
                 self.payload_session = session;
@@ -378,6 +390,7 @@ impl Run {
         };
         sooner(self.inflight.next_lease());
         sooner(self.next_record());
+        sooner(self.suspects.holds_claims_until(Instant::now()));
         sooner((self.has_heartbeat && !self.is_reporting).then_some(self.heartbeat_at));
         for slot in self.slots.iter().filter(|s| s.session.is_none() && !s.connecting) {
             sooner(slot.reconnect_at);
@@ -401,6 +414,7 @@ impl Run {
         let slot = &mut self.slots[at];
         let id = SessionId { slot: at, serial: slot.id.serial + 1 };
         let ended = session.wait_ended();
+        self.history.check_soon();
         *slot = SessionSlot { session: Some(Arc::new(session)), id, ..SessionSlot::default() };
         self.answers.add(id, async move { Outcome::SessionEnded(Error::Statement(ended.await)) });
     }
@@ -441,7 +455,7 @@ impl Run {
         let moments =
             self.served.iter_mut().map(|s| self.watched.and_then(|clock| s.moments.report(clock)));
         let reports: Vec<_> = rows.into_iter().zip(moments).filter(|_| self.reports).collect();
-        let queues: Vec<Queue> = self.served.iter().map(|served| served.queue.clone()).collect();
+        let queues = self.queues();
         self.slots[id.slot].recording += 1;
         self.answers.add(id, async move {
             let report = async {
@@ -486,6 +500,7 @@ impl Run {
     fn is_empty(&self) -> bool {
         self.started
             && self.inflight.is_empty()
+            && self.suspects.is_empty()
             && !self.has_open_claims()
             && self.served.iter().filter(|s| !s.claims_refused).all(|s| {
                 s.scan.is_none()

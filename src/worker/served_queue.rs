@@ -157,6 +157,19 @@ impl ServedQueue {
         }
     }
 
+    /// Forgets positions and ids after the table's history has changed, and scans it from the head.
+    pub(super) fn start_over(&mut self, now: Instant) {
+        self.mark = Mark::HEAD;
+        self.lookbacks = Lookbacks::new(now);
+        self.queue.forget_refused();
+        self.begin_thorough_scan(ScanReason::Reconnect, now);
+    }
+
+    /// Whether every claim gets a token that no other claim has.
+    pub(super) fn has_unique_tokens(&self) -> bool {
+        self.queue.profile().columns.lease_token.is_some()
+    }
+
     /// Replaces the list of paused job types. Resuming starts a thorough scan, since the jobs may be below the mark.
     pub(super) fn set_paused(&mut self, paused: Vec<String>, now: Instant) {
         let is_resumed = self.paused.iter().any(|job_type| !paused.contains(job_type));
@@ -175,9 +188,11 @@ impl ServedQueue {
     /// a token column: without it, the jobs of a lost claim look like the jobs of another claim.
     pub(super) fn can_send_claim(&self) -> bool {
         let Some(scan) = self.scan.filter(|_| !self.checking_next_due) else { return false };
-        let has_tokens = self.queue.profile().columns.lease_token.is_some();
-        (self.claims.is_empty() || scan.last_claim_was_full && has_tokens)
-            && (self.undoing == 0 || has_tokens)
+        (self.claims.is_empty() || scan.last_claim_was_full) && self.allows_another_claim()
+    }
+
+    pub(super) fn allows_another_claim(&self) -> bool {
+        self.has_unique_tokens() || self.claims.is_empty() && self.undoing == 0
     }
 
     /// Whether the scan has to claim again, regardless of what the last claim returned.

@@ -14,7 +14,7 @@ use super::inflight::Key;
 use super::results::JobResults;
 use crate::model::ScanReason;
 use crate::postgres::{Error, Session};
-use crate::queue::{Claim, ClaimRequest, Finished, NextDue, ServerClock};
+use crate::queue::{Claim, ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};
 
 /// Holds one session. The slot outlives a lost session and receives the replacement.
 #[derive(Default)]
@@ -45,6 +45,8 @@ pub(super) struct SentClaim {
     pub sent_at: Instant,
     /// Index into `Lookbacks` if the claim is a lookback.
     pub lookback: Option<usize>,
+    /// The id of the one job to claim, if it's a suspect.
+    pub suspect: Option<String>,
 }
 
 /// Identifies a session within its slot, so that a response from an earlier session doesn't affect the current one.
@@ -87,6 +89,7 @@ pub(super) enum Outcome {
     ClaimUndone(usize, u64),
     /// Holds the job, its token, its payload (`None` if the lease is lost), and the session to reuse.
     PayloadFetched(Key, String, Result<Option<String>, HandlerError>, Option<Session>),
+    HistoryRead(HistoryPoint),
     Recorded(usize, JobResults, Result<Finished, Error>),
 }
 

@@ -62,6 +62,7 @@ impl Run {
 
     fn scan_all(&mut self, reason: ScanReason, now: Instant) {
         self.started = true;
+        self.history.check_soon();
         self.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
         for served in &mut self.served {
             served.note_scan_start(reason, now);

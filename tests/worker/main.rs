@@ -13,14 +13,17 @@ use tokio::sync::Mutex;
 
 mod basics;
 mod commands;
+mod crashes;
 mod far_away;
 mod faults;
 mod leases;
 mod locks;
 mod results;
+mod rewinds;
 mod slow_links;
 mod speed;
 mod steps;
+mod tables;
 mod types;
 
 /// Tests that write a million rows take turns. Together they would make each other late.

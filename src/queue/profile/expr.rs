@@ -113,6 +113,40 @@ impl Profile {
         }
     }
 
+    /// The token that ties a worker's statements to its claim. It includes the token column whatever `fencing` says, so
+    /// that a result can't reach another job that got the same id.
+    pub(crate) fn claim_token(&self) -> String {
+        match &self.columns.lease_token {
+            Some(unique) if self.fencing != Fencing::Token => {
+                format!("{} || '#' || {}::text", self.token(), self.t(unique))
+            }
+            _ => self.token(),
+        }
+    }
+
+    /// Whether a lease that expires leaves a trace in the row.
+    pub(crate) fn counts_crashes(&self) -> bool {
+        let c = &self.columns;
+        c.expiries.is_some() || c.attempts.is_some() && self.attempts_count == AttemptsCount::Claims
+    }
+
+    /// Whether a running job whose lease expired may be the one that kills its workers, so that it must run alone. That
+    /// holds from the third attempt on, and for the last one. In a table that doesn't count such attempts, it always holds.
+    pub(crate) fn is_suspect_when_expired(&self) -> String {
+        let c = &self.columns;
+        match (&c.attempts, &c.expiries, self.attempts_count) {
+            (Some(attempts), _, AttemptsCount::Claims) => match &c.max_attempts {
+                Some(max) => format!("{} >= least(2, {} - 1)", self.t(attempts), self.t(max)),
+                None => format!("{} >= 2", self.t(attempts)),
+            },
+            (_, Some(expiries), _) => {
+                let most = format!("nullif(current_setting('{MAX_EXPIRIES}', true), '')::int");
+                format!("{} >= least(1, {most} - 2)", self.t(expiries))
+            }
+            _ => "true".to_owned(),
+        }
+    }
+
     /// Whether a running job is on its last attempt, so that it must not run again if its lease expires.
     pub fn is_exhausted_when_expired(&self) -> String {
         match (&self.columns.attempts, &self.columns.max_attempts, self.attempts_count) {

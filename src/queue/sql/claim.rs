@@ -67,17 +67,15 @@ impl Builder<'_> {
         {
             return self.claim_waiting(only, is_typed);
         }
-        // When a job crashes its worker, the leases of the whole batch expire. So jobs with an earlier expiry are
-        // claimed one at a time, and only the culprit reaches the expiry limit.
-        let (again, alone) = c.expiries.as_ref().map_or_else(Default::default, |expiries| {
-            (
-                format!(", ({}) and {} > 0 as again", p.is_running(), p.t(expiries)),
-                "\n    and (not d.again or d.id = (select (array_agg(s.id))[1] from due s where s.again and not s.exhausted))",
-            )
-        });
+        let suspect = match only {
+            Only::One => "false".to_owned(),
+            _ => format!("coalesce(({}) and ({}), false)", p.is_running(), p.is_suspect_when_expired()),
+        };
         let columns = format!(
             "{place}, {id} as id, {due} as due, ({running}) as expired, ({timed}) as timed,\n         \
-                      ({running}) and ({exhausted}) as exhausted{again}",
+                      ({running}) and ({exhausted}) as exhausted,\n         \
+                      {suspect} as suspect, {lease_end} as lease_end",
+            lease_end = c.locked_until.as_ref().map_or_else(|| "0".to_owned(), |until| p.t(until)),
             place = self.place(),
             id = p.id(),
             due = p.claim_order(),
@@ -95,7 +93,7 @@ impl Builder<'_> {
         let ctes = format!(
             "due as materialized (\n  {picked}\n\
              ), taken as (\n  \
-               update {rel} t set {set}\n  from due d\n  where {at} and not d.exhausted{alone}\n  {returning}\n\
+               update {rel} t set {set}\n  from due d\n  where {at} and not d.exhausted and not d.suspect\n  {returning}\n\
              ), gave_up as (\n  \
                update {rel} t set {give_up}\n  from due d\n  where {at} and d.exhausted\n  \
                returning 1\n\
@@ -107,7 +105,10 @@ impl Builder<'_> {
             returning = self.returning_claimed("d.expired", "d.timed", "d.due"),
             give_up = self.set_given_up().join(", "),
         );
-        self.read_claimed(&ctes, "from gave_up")
+        // The job that crashed a worker last has the latest expiry. It goes last, so that it can't keep the others waiting.
+        let suspects = "(select json_agg(d.id::text order by d.lease_end)::text from due d \
+                        where d.suspect and not d.exhausted)";
+        self.read_claimed(&ctes, "from gave_up", suspects)
     }
 
     /// A cheaper claim for waiting jobs only. It needs no join and no check for leases that expired too often.
@@ -124,7 +125,7 @@ impl Builder<'_> {
             ready = quote_literal(&p.states.ready),
             returning = self.returning_claimed("false", &self.is_timed(), &p.run_at()),
         );
-        self.read_claimed(&taken, "from (select) g where false")
+        self.read_claimed(&taken, "from (select) g where false", "null::text")
     }
 
     fn returning_claimed(&self, expired: &str, timed: &str, due: &str) -> String {
@@ -134,7 +135,7 @@ impl Builder<'_> {
                        {attempts} as attempts, {max} as max_attempts,\n            \
                        {expired} as expired, {timed} as timed, date_part('epoch', {due}::timestamptz) as due, {idempotency_key} as idempotency_key",
             sent_id = self.sent(Some(&c.id)),
-            token = self.p.token(),
+            token = self.p.claim_token(),
             job_type = self.text_or_null(c.job_type.as_ref(), "text"),
             payload = self.text_or_null(c.payload.as_ref(), "text"),
             small = self.is_stored_small(),
@@ -146,11 +147,13 @@ impl Builder<'_> {
     }
 
     /// Returns the jobs in `taken`, or one row without a job. `gave_up` is a FROM clause for the jobs marked failed.
-    fn read_claimed(&self, ctes: &str, gave_up: &str) -> String {
+    /// `suspects` selects a JSON array with the ids of the jobs that were left to be claimed alone.
+    fn read_claimed(&self, ctes: &str, gave_up: &str, suspects: &str) -> String {
         format!(
             "with {ctes}\n\
              select k.id, k.token, k.job_type, case when octet_length(k.payload) <= {MAX_INLINE_PAYLOAD} then k.payload end, k.key, k.attempts,\n       \
-                    k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > {MAX_INLINE_PAYLOAD}\n\
+                    k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > {MAX_INLINE_PAYLOAD},\n       \
+                    {suspects}\n\
              from (\n  \
                select count(*)::text as n, ({TOOK} from (select count(*) from taken) t) as took,\n         \
                       date_part('epoch', {LEASE_END})::text as until\n  {gave_up}\n\
@@ -192,20 +195,20 @@ impl Builder<'_> {
         let (p, c) = (self.p, &self.p.columns);
         let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.failed))];
         set.extend(p.clear_lease());
-        let mut why = "'lease expired on the last attempt".to_owned();
+        let mut why = "'lease expired on the last attempt'".to_owned();
         if let Some(expiries) = &c.expiries {
             let next = format!("{} + 1", p.t(expiries));
             set.push(format!("{} = {next}", quote_ident(expiries)));
-            why = format!("'lease expired ' || {next} || ' times without a result");
+            why = format!("'lease expired ' || {next} || ' times without a result'");
         }
-        if let Some(holder) = &c.locked_by {
-            let reason = format!(
-                "{why}; held by ' || {} || ' until ' || {}::text",
-                p.t(holder),
-                c.locked_until.as_ref().map_or("''".to_owned(), |u| p.t(u))
-            );
-            set.extend(self.set(c.last_error.as_ref(), &reason));
-        }
+        // CONCAT leaves out a part that is null.
+        let part = |words: &str, column: Option<&String>| {
+            column.map_or_else(String::new, |column| format!(", '{words}' || {}::text", p.t(column)))
+        };
+        let holder = part("; held by ", c.locked_by.as_ref());
+        let until =
+            part(if holder.is_empty() { "; held until " } else { " until " }, c.locked_until.as_ref());
+        set.extend(self.set(c.last_error.as_ref(), &format!("concat({why}{holder}{until})")));
         set.extend(self.set(c.finished_at.as_ref(), "now()"));
         set
     }

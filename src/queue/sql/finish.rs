@@ -49,7 +49,7 @@ impl Builder<'_> {
     fn is_leased(&self, id: &str, token: &str) -> String {
         let p = self.p;
         let (running, id_type) = (p.is_running_by_key(), &self.types.id);
-        format!("{} = {id}::{id_type} and {} = {token} and {running}", p.id(), p.token())
+        format!("{} = {id}::{id_type} and {} = {token} and {running}", p.id(), p.claim_token())
     }
 
     /// Like [`Builder::finish`], but waits for locked rows. It locks each row once instead of twice, which saves a quarter of

@@ -12,8 +12,10 @@ use crate::text::quote_literal;
 /// Number of leading characters of an error that are used to group failures by cause.
 const LINE: u32 = 200;
 
-/// Identifies one version of a row: partition, ctid, and the transaction that wrote it.
-const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text";
+/// Identifies one version of a row: partition, ctid, the transaction that wrote it, and the server's start. After a
+/// fail-over or a restore, another job can get the same ctid from a transaction with the same number.
+const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text \
+                       || ' ' || date_part('epoch', pg_postmaster_start_time())::text";
 
 /// The columns of a job for [`crate::model::ShownJob`].
 fn shown_job(id: &str, version: &str) -> String {

@@ -1,0 +1,54 @@
+//! Makes the worker forget ids and positions when the database's history has changed, and reports the change.
+
+use std::time::Instant;
+
+use super::run::Run;
+use super::sessions::Outcome;
+use crate::queue::{HistoryPoint, HistoryWatch, Queue};
+
+/// The history is checked with each new session, each fallback scan and each lost lease.
+#[derive(Default)]
+pub(super) struct HistoryCheck {
+    watch: HistoryWatch,
+    is_due: bool,
+    is_in_flight: bool,
+}
+
+impl HistoryCheck {
+    pub(super) fn check_soon(&mut self) {
+        self.is_due = true;
+    }
+}
+
+impl Run {
+    pub(super) fn check_history(&mut self) {
+        if !self.history.is_due || self.history.is_in_flight {
+            return;
+        }
+        let Some((id, session)) = self.session() else { return };
+        (self.history.is_due, self.history.is_in_flight) = (false, true);
+        let (queues, asks_server) = (self.queues(), self.history.watch.asks_server());
+        self.answers.add(id, async move {
+            Outcome::HistoryRead(HistoryPoint::read(&session, &queues, asks_server).await)
+        });
+    }
+
+    pub(super) fn history_read(&mut self, point: HistoryPoint) {
+        self.history.is_in_flight = false;
+        let (queues, now) = (self.queues(), Instant::now());
+        let change = self.history.watch.update(point, &queues);
+        for at in change.queues {
+            self.served[at].start_over(now);
+            self.inflight.set_rewound(at, now);
+            self.deferrals.forget_queue(at);
+            self.suspects.forget_queue(at);
+        }
+        for note in change.notes {
+            self.note(true, note);
+        }
+    }
+
+    pub(super) fn queues(&self) -> Vec<Queue> {
+        self.served.iter().map(|served| served.queue.clone()).collect()
+    }
+}
