@@ -157,6 +157,13 @@ async fn server_restarted_catches_a_worker_that_does_not_reconnect() {
 }
 
 #[tokio::test]
+async fn failover_catches_a_worker_that_takes_an_id_for_an_identity() {
+    let (patience, wrong) = (Duration::from_secs(60), Twin::with(Flaw::TrustsIds));
+    let ((), report) = tokio::join!(holds("failover"), run("failover", &wrong, patience));
+    assert_eq!(report.broken, ["20 effects should be applied, not 10"], "{report:?}");
+}
+
+#[tokio::test]
 async fn listener_holds_queue_catches_a_worker_that_listens_in_a_transaction() {
     let promise = "the end of that session should clear the queue";
     tells_apart("listener-holds-queue", Flaw::ListensInTransaction, promise).await;

@@ -8,6 +8,7 @@ use pgwake::demo::Halt;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use super::failover::fail_over;
 use super::fleet::{Fleet, LEASE, WORKERS};
 use super::guest::{self, End};
 use super::job::Kind;
@@ -42,10 +43,11 @@ pub enum Fault {
     LinkSlow,
     TerminalClosed,
     CtrlZ,
+    FailOver,
 }
 
 impl Fault {
-    const ALL: [Self; 21] = [
+    const ALL: [Self; 22] = [
         Self::ListenerEnded,
         Self::EverySessionEnded,
         Self::WorkerKilled,
@@ -67,6 +69,7 @@ impl Fault {
         Self::LinkSlow,
         Self::TerminalClosed,
         Self::CtrlZ,
+        Self::FailOver,
     ];
 }
 
@@ -103,6 +106,10 @@ impl Breaker {
                 // Freeze twice per round: a worker that resumes after its lease has expired is what tests fencing.
                 deck.push(Fault::WorkerFrozen);
                 self.rng.shuffle(&mut deck);
+                // A fail-over comes third, so that even a short run has one.
+                let (at, third) =
+                    (deck.iter().position(|f| *f == Fault::FailOver).unwrap(), deck.len() - 3);
+                deck.swap(at, third);
             }
             let fault = deck.pop().unwrap();
             let size = self.rng.f64();
@@ -155,6 +162,7 @@ impl Breaker {
             }
             Fault::RestartFast => self.restart(Halt::Fast, lasts(0.0, 5.0)).await,
             Fault::RestartCrash => self.restart(Halt::Immediate, lasts(0.0, 5.0)).await,
+            Fault::FailOver => fail_over(&self.scene, &self.told, &mut self.rng).await,
             Fault::ListenerFrozen => self.freeze_listener(which, lasts(3.0, 14.0)).await,
             Fault::QueueLocked => {
                 let lock = "begin; lock table pgwake.jobs in access exclusive mode";

@@ -25,6 +25,8 @@ pub enum Kind {
     Once,
     /// Fails on every attempt.
     Poison,
+    /// Succeeds without the database, so that it can end in an outage. A fail-over takes it away.
+    Vanishing,
 }
 
 impl Kind {
@@ -35,6 +37,7 @@ impl Kind {
             Self::Long => "long",
             Self::Once => "once",
             Self::Poison => "poison",
+            Self::Vanishing => "vanishing",
         }
     }
 }
@@ -62,12 +65,14 @@ pub fn run() -> ExitCode {
     let payload: serde_json::Value = serde_json::from_str(&payload).unwrap_or_default();
     std::thread::sleep(Duration::from_millis(payload["ms"].as_u64().unwrap_or(0)));
     let good = match kind.as_str() {
+        "vanishing" => return ExitCode::SUCCESS,
         "poison" => false,
         "once" => attempt > 1,
         _ => true,
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let run = Run { id: fastrand::i64(1..), job, attempt, good };
+    let mark = payload["mark"].as_i64().unwrap_or(0);
+    let run = Run { id: fastrand::i64(1..), job, mark, attempt, good };
     let noted = runtime.block_on(keep_trying(&conninfo, run, &trace));
     let (code, word) = match (noted, good) {
         (false, _) => (LATER, "the effect could not be sent".to_owned()),
@@ -85,6 +90,8 @@ pub fn run() -> ExitCode {
 struct Run {
     id: i64,
     job: i64,
+    /// The mark of the job's transaction. After a fail-over, the id alone may name another job.
+    mark: i64,
     attempt: i32,
     good: bool,
 }
@@ -108,6 +115,11 @@ async fn keep_trying(conninfo: &str, mut run: Run, trace: &Trace) -> bool {
 /// Records a run, unless an earlier try already did. Returns `false` if another run has the same id.
 async fn note(conninfo: &str, run: &Run, trace: &Trace) -> Result<bool, tokio_postgres::Error> {
     let client = connect_once(conninfo, "soak/job").await?;
+    let asked = "select from soak.asked where job = $1 and mark = $2";
+    if client.query_opt(asked, &[&run.job, &run.mark]).await?.is_none() {
+        trace.note("a fail-over took the job away");
+        return Ok(true);
+    }
     let sql = "with run as (
                    insert into soak.runs (id, job, attempt, good) values ($1, $2, $3, $4)
                    on conflict do nothing returning job, good

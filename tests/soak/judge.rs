@@ -80,7 +80,9 @@ async fn jobs(client: &Client, found: &Findings<'_>, report: &mut Report) {
     let what = format!("{asked} committed, {missing} missing, {more} that nobody committed");
     report.verdict("jobs", what, asked > 0 && missing == 0 && more == 0);
 
-    let acknowledged = found.told.acknowledged.lock().unwrap().clone();
+    let mut acknowledged = found.told.acknowledged.lock().unwrap().clone();
+    let lost = found.told.lost.lock().unwrap().clone();
+    acknowledged.retain(|mark| !lost.contains(mark));
     let rolled_back = found.told.rolled_back.lock().unwrap().clone();
     let there = "select count(*) from soak.asked where mark = any($1)";
     let kept: i64 = client.query_one(there, &[&acknowledged]).await.unwrap().get(0);
@@ -120,7 +122,8 @@ const PROMISES: [(&str, &str); 8] = [
         full join soak.effects e on e.job = j.id where j.id is null or e.job is null"),
     ("run again only after a lease had ended", "
         select r.job from (select job, count(*) as n from soak.runs where good group by job) r
-        left join (select job, count(*) as n from soak.moves where move in ('taken over', 'put back') group by job) m
+        left join (select job, count(*) as n from soak.moves
+                   where move in ('taken over', 'put back', 'claim lost') group by job) m
             on m.job = r.job
         where r.n > 1 + coalesce(m.n, 0)"),
     ("no lease is left", "select id from pgwake.jobs where num_nonnulls(locked_by, locked_until, lease_token) > 0"),

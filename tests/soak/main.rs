@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod evidence;
+mod failover;
 mod faults;
 mod fleet;
 mod guest;

@@ -31,6 +31,8 @@ pub struct Told {
     /// The mark of each transaction that was rolled back, once for each job. Job ids wouldn't work: a rollback doesn't
     /// flush the sequence's WAL, so its ids can be handed out again after a crash.
     pub rolled_back: Mutex<Vec<i64>>,
+    /// The marks of transactions that a fail-over took away.
+    pub lost: Mutex<Vec<i64>>,
 }
 
 /// All producer tasks.
@@ -70,6 +72,7 @@ fn kind(rng: &mut Rng) -> Kind {
 fn takes(kind: Kind, rng: &mut Rng) -> u64 {
     match kind {
         Kind::Long => rng.u64(6_000..9_000),
+        Kind::Vanishing => rng.u64(1_000..2_000),
         _ => rng.u64(5..150),
     }
 }
@@ -108,17 +111,19 @@ pub async fn transaction(
 ) -> Result<Vec<i64>, Error> {
     // Way 9 is a plain INSERT, which sends no wake-up.
     let call = match way {
-        0..6 => "select pgwake.enqueue($1, jsonb_build_object('ms', $2::bigint))",
-        6..9 => "select pgwake.enqueue_debounced($1, jsonb_build_object('ms', $2::bigint))",
+        0..6 => "select pgwake.enqueue($1, jsonb_build_object('ms', $2::bigint, 'mark', $3::bigint))",
+        6..9 => {
+            "select pgwake.enqueue_debounced($1, jsonb_build_object('ms', $2::bigint, 'mark', $3::bigint))"
+        }
         _ => {
-            "insert into pgwake.jobs (job_type, payload) values ($1, jsonb_build_object('ms', $2::bigint)) returning id"
+            "insert into pgwake.jobs (job_type, payload) values ($1, jsonb_build_object('ms', $2::bigint, 'mark', $3::bigint)) returning id"
         }
     };
     let mark = fastrand::i64(1..);
     client.batch_execute("begin").await?;
     for kind in jobs {
         let ms = i64::try_from(takes(*kind, rng)).unwrap();
-        let id: i64 = client.query_one(call, &[&kind.word(), &ms]).await?.get(0);
+        let id: i64 = client.query_one(call, &[&kind.word(), &ms, &mark]).await?.get(0);
         let asked = "insert into soak.asked (job, kind, mark) values ($1, $2, $3)";
         client.execute(asked, &[&id, &kind.word(), &mark]).await?;
         if *kind != Kind::Poison {

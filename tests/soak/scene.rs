@@ -10,6 +10,7 @@ use super::program;
 
 /// Environment variable with the connection string that handlers use to record their runs.
 pub const CONNINFO: &str = "SOAK_CONNINFO";
+pub const DATABASE: &str = "soak";
 /// `max_connections`: enough for the test, but low enough to exhaust quickly.
 const SLOTS: &str = "70";
 /// How long the test keeps trying to open a session of its own.
@@ -30,8 +31,8 @@ impl Scene {
         let settings = settings.map(|(k, v)| (k.to_owned(), v.to_owned())).to_vec();
         let server = Server::start(Options { settings, ..Options::default() }).expect("a throwaway server");
         let admin = connect_once(&server.conninfo("postgres"), "soak/hand").await.expect("a session");
-        admin.batch_execute("create database soak").await.expect("a database");
-        let conninfo = server.conninfo("soak");
+        admin.batch_execute(&format!("create database {DATABASE}")).await.expect("a database");
+        let conninfo = server.conninfo(DATABASE);
         let ran = program::run(&["migrate", &conninfo, "--scratch"], &[], "");
         assert_eq!(ran.code, 0, "{}", ran.err);
         let scene = Self { conninfo, server: Arc::new(Mutex::new(server)) };

@@ -47,6 +47,8 @@ pub enum Flaw {
     ListensInTransaction,
     /// Finishes a job by its id alone, without checking the lease token.
     NoToken,
+    /// Takes a job for done if it couldn't record the result of a job with the same id.
+    TrustsIds,
 }
 
 #[derive(Clone)]
@@ -70,7 +72,13 @@ impl Worker for Twin {
     fn start(&self, args: WorkerArgs) -> RunningWorker {
         let (stop, ear) = Stop::new();
         let mark = Mutex::new(Mark::HEAD);
-        let life = Life { flaw: self.flaw, setup: args.setup, handler: args.handler, mark };
+        let life = Life {
+            flaw: self.flaw,
+            setup: args.setup,
+            handler: args.handler,
+            mark,
+            unrecorded: Mutex::default(),
+        };
         let mut task = JoinSet::new();
         task.spawn(async move {
             life.run(ear).await;
@@ -90,6 +98,8 @@ struct Life {
     handler: DrillHandler,
     /// The due time of the last claimed job.
     mark: Mutex<Mark>,
+    /// Ids of finished jobs whose results couldn't be recorded.
+    unrecorded: Mutex<Vec<String>>,
 }
 
 impl Life {
@@ -186,7 +196,9 @@ impl Life {
         if self.has(Flaw::DoneFirst) {
             let _ = queue.done(session, &[(id.clone(), token.clone())]).await;
         }
-        match self.handler.handle(job).await {
+        let is_known = self.has(Flaw::TrustsIds) && self.unrecorded.lock().unwrap().contains(&id);
+        let result = if is_known { Ok(()) } else { self.handler.handle(job).await };
+        match result {
             Ok(()) if self.has(Flaw::NoToken) => {
                 let sql = format!(
                     "update pgwake.jobs set status = 'done', finished_at = now(), locked_by = null, \
@@ -194,7 +206,11 @@ impl Life {
                 );
                 drop(session.batch(&sql, Duration::from_secs(5)).await);
             }
-            Ok(()) => drop(queue.done(session, &[(id, token)]).await),
+            Ok(()) => {
+                if queue.done(session, &[(id.clone(), token)]).await.is_err() {
+                    self.unrecorded.lock().unwrap().push(id);
+                }
+            }
             Err(_) if self.has(Flaw::EndlessRetries) => {
                 drop(queue.give_back(session, &[Giveback { id, token, started: false }]).await);
             }

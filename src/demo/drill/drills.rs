@@ -4,7 +4,7 @@ use std::pin::Pin;
 
 use super::fixture::Fixture;
 use super::wakeups::Cut;
-use super::{DemoError, Report, leases, server, wakeups};
+use super::{DemoError, Report, failover, leases, server, wakeups};
 
 pub struct Drill {
     pub name: &'static str,
@@ -100,6 +100,13 @@ pub const ALL: &[Drill] = &[
         promise: "the worker reconnects and runs the rest; every effect is applied once",
         queue: "jobs",
         run: |fixture| Box::pin(server::server_restarted(fixture)),
+    },
+    Drill {
+        name: "failover",
+        breaks: "a standby that lags is promoted, and gives the ids of just finished jobs to new ones",
+        promise: "no old result counts for a new job: all new jobs run",
+        queue: "jobs",
+        run: |fixture| Box::pin(failover::failover(fixture)),
     },
     Drill {
         name: "listener-holds-queue",

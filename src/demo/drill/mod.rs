@@ -3,6 +3,7 @@
 //! A drill is judged by the queue's final state and the handlers' effects, never by which wake-ups arrived.
 
 mod drills;
+mod failover;
 mod fixture;
 mod leases;
 mod process;

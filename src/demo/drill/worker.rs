@@ -132,12 +132,17 @@ impl HandlerLog {
 /// Jobs of this type fail every time.
 pub(super) const POISON: &str = "poison";
 
+/// Jobs of this type have no effect, because a fail-over will take them away.
+pub(super) const VANISHING: &str = "vanishing";
+
 /// Where a handler hangs until its worker ends.
 #[derive(Clone)]
 pub(super) enum Hang {
     AtOnce,
     /// Before the effect, but only until the drill notifies the handler.
     Until(Arc<Notify>),
+    /// Only for [`VANISHING`] jobs, and only until the drill notifies their handlers.
+    IfVanishing(Arc<Notify>),
     /// Before the effect if the job's id is odd, after it if it's even.
     AroundEffect,
 }
@@ -152,6 +157,13 @@ pub struct DrillHandler {
 
 impl Handler for DrillHandler {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
+        if let Some(Hang::IfVanishing(end)) = self.hang.as_ref().filter(|_| job.job_type == VANISHING) {
+            // Before the job counts as running, so that it can't miss the notification.
+            let ended = end.notified();
+            let _running = self.log.start(&job.id);
+            ended.await;
+            return Ok(());
+        }
         let _running = self.log.start(&job.id);
         let failed = |e: Error| HandlerError::new(e.to_string());
         let odd = job.id.ends_with(['1', '3', '5', '7', '9']);
