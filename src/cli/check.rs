@@ -1,15 +1,17 @@
 //! `pgwake check`: prints one line for a monitoring system.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use tokio::time::timeout;
 
-use super::status::Watched;
-use super::{Connect, Failure, Outcome, print, sampler_setup};
-use crate::diagnosis::check::{Ranges, check, line, parse_range};
+use super::watched::Watched;
+use super::{Connect, Failure, Outcome, print, print_warnings, sampler_setup};
+use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range};
+use crate::model::describe_unlisted;
+use crate::sampler::Sampler;
 use crate::text::parse_time;
 
 #[derive(Debug, Args)]
@@ -28,11 +30,14 @@ pub struct CheckArgs {
 }
 
 pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
-    let (level, text) = match timeout(args.timeout, check_queues(connect, &args)).await {
+    let mut unlisted = 0;
+    let checked = timeout(args.timeout, check_queues(connect, &args, &mut unlisted)).await;
+    let (level, text) = match checked {
         Ok(Ok(found)) => found,
         Ok(Err(failure)) => (Level::Unknown, line(Level::Unknown, &failure.line)),
         Err(_) => {
-            let why = format!("no answer within {} s", args.timeout.as_secs_f64());
+            let cut = describe_unlisted(unlisted).map(|cut| format!(", {cut}")).unwrap_or_default();
+            let why = format!("no answer within {} s{cut}", args.timeout.as_secs_f64());
             (Level::Unknown, line(Level::Unknown, &why))
         }
     };
@@ -43,7 +48,13 @@ pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
     }
 }
 
-async fn check_queues(connect: &Connect, args: &CheckArgs) -> Result<(Level, String), Failure> {
+/// Sets `unlisted` as soon as it's known, because reading that many queues may run into the timeout.
+async fn check_queues(
+    connect: &Connect,
+    args: &CheckArgs,
+    unlisted: &mut u64,
+) -> Result<(Level, String), Failure> {
+    let deadline = Instant::now().checked_add(args.timeout);
     let mut setup = sampler_setup(connect, args.conninfo.clone())?;
     // Raise the cap on counts above every count threshold, or the threshold could never be exceeded.
     let ranges = args.warning.iter().chain(&args.critical);
@@ -51,7 +62,14 @@ async fn check_queues(connect: &Connect, args: &CheckArgs) -> Result<(Level, Str
     for limit in counts.flat_map(|(_, range)| [range.start, range.end]).filter(|limit| limit.is_finite()) {
         setup.sampling.cap = setup.sampling.cap.max(limit.min(1e9) as i64 + 1);
     }
-    let watched = Watched::new(connect, setup).await?;
+    let sampler = Sampler::connect(setup.clone()).await?;
+    print_warnings(&sampler.untrusted());
+    *unlisted = sampler.server().unlisted;
+    let mut watched = Watched::new(connect, &setup, sampler).await?;
+    for backlog in watched.sampler.read_waiting(&watched.samples).await {
+        watched.tracker.set_backlog(backlog);
+    }
+    watched.measure_rates(deadline).await?;
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
-    Ok(check(&watched.samples, &watched.tracker, &ranges))
+    Ok(check_listed(&watched.samples, watched.sampler.server().unlisted, &watched.tracker, &ranges))
 }

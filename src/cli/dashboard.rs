@@ -185,7 +185,8 @@ async fn connect(setup: &sampler::Setup, sink: &Arc<dyn Sink>) -> Result<(Sample
     let sampler = Sampler::connect(setup.clone()).await?;
     let channels = crate::queue::channels(sampler.queues());
     let config = ListenConfig::new(setup.conninfo.clone(), channels).map_err(Failure::failed)?;
-    Ok((sampler, Listener::start(config, sink.clone())))
+    let listener = Listener::follow(config, sampler.channels(), sink.clone());
+    Ok((sampler, listener))
 }
 
 fn worker_setup(setup: &sampler::Setup, settings: config::WorkerSettings) -> worker::Setup {
@@ -229,6 +230,7 @@ async fn run_network(
         demo: network.demo,
         reads,
         interval,
+        shown: sampler.shown(),
         watching,
         always_watch: network.watch,
     };

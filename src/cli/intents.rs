@@ -24,6 +24,8 @@ pub(super) struct IntentRunner {
     /// Sends requests for job lists and job details to the slow sampler.
     pub reads: mpsc::Sender<Intent>,
     pub interval: watch::Sender<Duration>,
+    /// Name of the queue on the screen, for the sampler.
+    pub shown: watch::Sender<Option<String>>,
     /// Whether workers should report their individual steps.
     pub watching: watch::Sender<bool>,
     pub always_watch: bool,
@@ -53,7 +55,7 @@ impl IntentRunner {
         mut intents: mpsc::Receiver<Intent>,
         mut suspends: mpsc::UnboundedReceiver<SuspendRequest>,
     ) {
-        let Self { mut operator, worker, demo, reads, interval, watching, always_watch } = self;
+        let Self { mut operator, worker, demo, reads, interval, shown, watching, always_watch } = self;
         let stopper = operator.stopper();
         let (actions, mut next_action) = mpsc::channel::<Intent>(16);
         let stop_current = stopper.clone();
@@ -68,6 +70,10 @@ impl IntentRunner {
                     }
                     Intent::Pace { interval_ms } => {
                         interval.send_replace(Duration::from_millis(interval_ms));
+                        continue;
+                    }
+                    Intent::Show { queue } => {
+                        shown.send_replace(queue);
                         continue;
                     }
                     Intent::Watch { on } => {

@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::status::Watched;
+use super::watched::Watched;
 use super::{Connect, Failure, Outcome, failures, leases, operation, print, sampler_setup, settings};
 use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
@@ -76,7 +76,7 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
 async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {
     let setup = sampler_setup(connect, None)?;
     let settings = setup.conninfo.settings().to_vec();
-    let Watched { samples, tracker, mut slow, .. } = Watched::new(connect, setup).await?;
+    let (Watched { samples, tracker, .. }, mut slow) = Watched::in_full(connect, setup).await?;
     let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for sample in &samples {
         let facts = tracker.facts(sample);

@@ -2,8 +2,10 @@
 
 use clap::Args;
 
-use super::{Connect, Failure, Outcome, connect_sampler, print, sampler_setup};
+use super::{Connect, Failure, Outcome, connect_sampler, print, print_warnings, sampler_setup};
 use crate::export;
+use crate::model::{Quality, Sample};
+use crate::text::count;
 
 #[derive(Debug, Args)]
 pub struct LeasesArgs {
@@ -15,8 +17,12 @@ pub struct LeasesArgs {
 }
 
 pub(super) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
-    let mut sampler = connect_sampler(sampler_setup(connect, args.conninfo)?).await?;
+    let setup = sampler_setup(connect, args.conninfo)?;
+    let limit = setup.sampling.leases.unsigned_abs();
+    let mut sampler = connect_sampler(setup).await?;
     let samples = sampler.sample().await?;
+    let cut: Vec<String> = samples.iter().filter_map(|sample| describe_cut(sample, limit)).collect();
+    print_warnings(&cut);
     let unknown: Vec<String> = samples
         .iter()
         .filter_map(|s| s.leases.trouble().map(|t| format!("can't read the leases of {}: {t}", s.queue)))
@@ -32,4 +38,14 @@ pub(super) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
     }
     // Fail if any leases couldn't be read, or scripts would mistake an empty list for "no leases".
     if unknown.is_empty() { Ok(()) } else { Err(Failure::failed(unknown.join("; "))) }
+}
+
+fn describe_cut(sample: &Sample, limit: u64) -> Option<String> {
+    let listed = sample.leases.current()?.len() as u64;
+    let running = &sample.counts.running;
+    let has_more = running.quality() != Quality::Exact || running.current() != Some(&listed);
+    (listed >= limit && has_more).then(|| {
+        let (queue, limit) = (&sample.queue, count(limit));
+        format!("{queue}: the list is cut at {limit} leases; raise leases in [sampling] of the configuration file")
+    })
 }

@@ -16,7 +16,7 @@ use crate::export::http::{self, Limits, Page};
 use crate::export::metrics::{CONTENT_TYPE, Exporter};
 use crate::model::{Event, Link, Sink};
 use crate::postgres::{Backoff, ListenConfig, Listener};
-use crate::sampler::{Setup, SlowSampler};
+use crate::sampler::{Sampler, Setup, SlowSampler};
 use crate::tui::terminal;
 
 #[derive(Debug, Args)]
@@ -76,6 +76,9 @@ impl Endpoint {
 
 impl Sink for Endpoint {
     fn emit(&self, event: Event) {
+        if let Event::Note(note) = &event {
+            print_err(format_args!("pgwake: {}{}", if note.warn { "warning: " } else { "" }, note.text));
+        }
         self.with_exporter(|exporter, mono| exporter.add(event, mono));
     }
 }
@@ -175,7 +178,7 @@ async fn sample_and_listen(setup: Setup, endpoint: Arc<Endpoint>, stop: watch::R
     let mut backoff = Backoff::default();
     let mut last_error = None;
     let sampler = loop {
-        match super::connect_sampler(setup.clone()).await {
+        match Sampler::connect(setup.clone()).await.map_err(Failure::from) {
             Ok(sampler) => break sampler,
             Err(Failure { line, .. }) => {
                 if last_error.as_ref() != Some(&line) {
@@ -188,7 +191,7 @@ async fn sample_and_listen(setup: Setup, endpoint: Arc<Endpoint>, stop: watch::R
     };
     let channels = crate::queue::channels(sampler.queues());
     let _listener = match ListenConfig::new(setup.conninfo.clone(), channels) {
-        Ok(config) => Some(Listener::start(config, sink.clone())),
+        Ok(config) => Some(Listener::follow(config, sampler.channels(), sink.clone())),
         Err(why) => {
             print_err(format_args!("pgwake: can't count wake-ups: {why}"));
             None

@@ -33,6 +33,7 @@ mod source;
 mod status;
 mod tour;
 mod trust;
+mod watched;
 mod work;
 
 use std::error::Error;
@@ -298,8 +299,9 @@ async fn open_queues(
     session: &Session,
     profiles: &[Profile],
 ) -> Result<Vec<Queue>, Failure> {
-    let queues = queue::open_all(session, profiles).await?;
+    let queue::Found { queues, listing } = queue::find_queues(session, profiles, &[]).await?;
     print_warnings(&session.left_out());
+    print_warnings(crate::model::describe_unlisted(listing.unlisted).as_slice());
     if queues.is_empty() {
         Err(Failure::failed(QueueError::NoQueue(crate::text::clean(&conninfo.dbname))))
     } else {

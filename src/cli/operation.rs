@@ -276,7 +276,12 @@ async fn act(
 }
 
 fn queue_names(queues: &[Queue]) -> String {
-    queues.iter().map(Queue::name).collect::<Vec<_>>().join(" and ")
+    const NAMED: usize = 10;
+    let names: Vec<&str> = queues.iter().map(Queue::name).take(NAMED).collect();
+    match queues.len() - names.len() {
+        0 => names.join(" and "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
 }
 
 /// Finds the one queue that has all these jobs or types. Two queues can have different jobs with the same id, and then only a

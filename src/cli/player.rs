@@ -131,7 +131,7 @@ impl Player {
     pub(super) fn control(&mut self, intent: &Intent) -> Result<(), &'static str> {
         let Intent::Play(play) = intent else {
             // `Watch` is a no-op: the recording either contains the workers' steps or it doesn't.
-            let is_harmless = matches!(intent, Intent::Quit | Intent::Watch { .. });
+            let is_harmless = matches!(intent, Intent::Quit | Intent::Watch { .. } | Intent::Show { .. });
             return if is_harmless { Ok(()) } else { Err(NO_SERVER) };
         };
         let at = self.position();

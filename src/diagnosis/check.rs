@@ -8,7 +8,7 @@ use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::{FINDINGS, is_server_wide};
 use super::range::Range;
 use super::tracker::Tracker;
-use crate::model::{Quality, Sample, Trouble};
+use crate::model::{Quality, Sample, Trouble, describe_unlisted};
 use crate::text::without_secrets;
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
@@ -55,10 +55,21 @@ impl Problems {
 /// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
 /// but where a finding compares a figure with a limit, the figure's ranges decide instead.
 pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, String) {
+    check_listed(samples, 0, tracker, ranges)
+}
+
+/// Does what [`check`] does, in a database where `unlisted` more queues weren't read.
+pub(crate) fn check_listed(
+    samples: &[Sample],
+    unlisted: u64,
+    tracker: &Tracker,
+    ranges: &Ranges,
+) -> (Level, String) {
     if samples.is_empty() {
         return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
     }
     let (mut problems, mut data) = (Problems::default(), Vec::new());
+    problems.all.extend(describe_unlisted(unlisted).map(|cut| (Level::Unknown, cut)));
     for (at, sample) in samples.iter().enumerate() {
         check_findings(sample, at == 0, tracker, &mut problems);
         for figure in FIGURES {

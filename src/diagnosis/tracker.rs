@@ -1,6 +1,6 @@
 //! Alerts and headlines of several queues, without a dashboard.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use super::alerts::{Change, QueueAlerts, State};
@@ -9,7 +9,7 @@ use super::finding::Finding;
 use super::headline::{Diagnosis, Inputs, diagnose};
 use super::series::{Curve, Series};
 use crate::config::Thresholds;
-use crate::model::{Backlog, LinkState, Sample};
+use crate::model::{Backlog, LinkState, QueueFacts, Sample};
 
 /// Alerts, rates and backlogs of several queues since the first sample.
 #[derive(Clone, Debug, Default)]
@@ -35,6 +35,13 @@ impl Tracker {
         let changes = alerts.observe(self.facts(sample));
         self.queues.entry(sample.queue.clone()).or_default().0 = alerts;
         changes
+    }
+
+    /// Forgets the queues that are gone.
+    pub(crate) fn keep_only(&mut self, queues: &[QueueFacts]) {
+        let names: HashSet<&String> = queues.iter().map(|queue| &queue.name).collect();
+        self.queues.retain(|name, _| names.contains(name));
+        self.backlogs.retain(|name, _| names.contains(name));
     }
 
     /// Sets the figures of a queue that are read less often.

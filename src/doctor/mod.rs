@@ -152,8 +152,12 @@ impl Checks<'_> {
             self.found[from..].iter_mut().for_each(|f| f.queue = Some(profile.name.clone()));
         }
         if self.lost.is_none() && !libraries.is_empty() {
-            match queue::open_all(self.session, &libraries).await {
-                Ok(found) => queues.extend(found),
+            match queue::find_queues(self.session, &libraries, &[]).await {
+                Ok(found) => {
+                    let cut = crate::model::describe_unlisted(found.listing.unlisted);
+                    self.found.extend(cut.map(|text| Check::warn("queues", text)));
+                    queues.extend(found.queues);
+                }
                 Err(error) => self.report_queue_error(error).await,
             }
         }

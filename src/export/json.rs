@@ -16,6 +16,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
             "role": server.role.word(),
             "read_only": server.read_only,
         },
+        "queues_unlisted": server.unlisted,
         "queues": samples
             .iter()
             .map(|s| queue(server, s, tracker))

@@ -93,7 +93,7 @@ pub fn event_text(event: &Event) -> Option<String> {
             format!("can't connect: {loss}; next attempt in {}", seconds(after_ms))
         }
         Event::Listen(Listen::Up { channels, phases, again, .. }) => {
-            let (on, took) = (channels.join(", "), seconds(&phases.listening_ms));
+            let (on, took) = (name_channels(channels), seconds(&phases.listening_ms));
             match again {
                 true => format!("listening again on {on}, {took} after the loss"),
                 false => format!("listening on {on}, confirmed after {took}"),
@@ -174,6 +174,14 @@ pub fn found_text(queue: &str, reason: ScanReason, jobs: u64, scans: u64) -> Str
     };
     let scans = if scans == 1 { String::new() } else { format!(" in {} scans", count(scans)) };
     format!("{queue}: {} found by {by}{scans}", counted(jobs, "job"))
+}
+
+/// Names a few channels, or counts many.
+fn name_channels(channels: &[String]) -> String {
+    match channels.len() {
+        1..=10 => channels.join(", "),
+        n => crate::text::counted(n as u64, "channel"),
+    }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{FINDINGS, Facts, Tracker, Verdict, is_server_wide};
-use crate::model::{Reading, Sample, Server};
+use crate::model::{Reading, Sample, Server, describe_unlisted};
 use crate::text::{age, ago, attempts, count, fit, fit_middle, pad_left, percent, rate};
 
 /// A figure with its quality: `1,204`, `>=10,000`, `~412/s`, `- (no privilege)`.
@@ -29,6 +29,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
     let behind = samples.first().and_then(|s| s.evidence.behind.current());
     let behind = behind.map_or_else(String::new, |b| format!(", {} behind its primary", age(*b)));
     let _ = writeln!(out, "{}  PG {} {role}{behind}", server.address, server.version);
+    if let Some(cut) = describe_unlisted(server.unlisted) {
+        let _ = writeln!(out, "! {cut}");
+    }
     for (at, s) in samples.iter().enumerate() {
         let n = |r: &Reading<u64>| figure(r, |n| count(*n));
         let seconds = |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "none".to_owned(), age));

@@ -38,6 +38,10 @@ pub enum Intent {
     Watch {
         on: bool,
     },
+    /// Sample this queue between the passes over all queues, because it's on the screen.
+    Show {
+        queue: Option<String>,
+    },
     Fault(Fault),
     /// Run a demo lesson. `None` ends the lesson and resumes the producers.
     Lesson(Option<Lesson>),

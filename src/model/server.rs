@@ -4,6 +4,20 @@ use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
 
+/// Most queues of one kind that pgwake reads: its own, or those of one library. A queue that the user names is always read.
+pub const MAX_QUEUES: i64 = 1_000;
+
+/// Says that `unlisted` queues aren't read. `None` if there are none.
+pub(crate) fn describe_unlisted(unlisted: u64) -> Option<String> {
+    let (queues, are) = if unlisted == 1 { ("queue", "isn't") } else { ("queues", "aren't") };
+    (unlisted > 0).then(|| {
+        format!(
+            "the list of queues is cut at {MAX_QUEUES} of each kind, so {unlisted} more {queues} {are} read; \
+             name one with --queue"
+        )
+    })
+}
+
 text_enum! {
     word:
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,4 +62,11 @@ pub struct Server {
     pub pid: i32,
     /// In display order.
     pub queues: Vec<QueueFacts>,
+    /// Number of queues that aren't read, because there are more than [`MAX_QUEUES`] of their kind.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unlisted: u64,
+}
+
+fn is_zero(n: &u64) -> bool {
+    *n == 0
 }

@@ -151,8 +151,8 @@ impl Operator {
         let missing = || Error::NotApplicable(format!("this database has no queue {}", clean(name)));
         let (session, queues) = self.open.as_mut().ok_or_else(missing)?;
         session.forget_approvals();
-        if queues.is_none() {
-            *queues = Some(crate::queue::open_all(session, &profiles).await?);
+        if !queues.iter().flatten().any(|q| q.name() == name) {
+            *queues = Some(crate::queue::open_named(session, &profiles, &[name.to_owned()]).await?);
         }
         let found = queues.iter().flatten().find(|q| q.name() == name);
         Ok((&*session, found.ok_or_else(missing)?))

@@ -83,10 +83,20 @@ const WAKE_BUFFER: usize = 64;
 impl Listener {
     /// Starts listening on a task of its own. Events go to `sink`.
     pub fn start(config: ListenConfig, sink: Arc<dyn Sink>) -> Self {
+        let channels = watch::channel(config.channels.clone()).1;
+        Self::follow(config, channels, sink)
+    }
+
+    /// Starts listening, and switches to other channels whenever `channels` changes.
+    pub(crate) fn follow(
+        config: ListenConfig,
+        channels: watch::Receiver<Vec<String>>,
+        sink: Arc<dyn Sink>,
+    ) -> Self {
         let (set_state, state) = watch::channel(ListenState::Starting);
         let (wakes, _) = broadcast::channel(WAKE_BUFFER);
         let (paused, is_paused) = watch::channel(false);
-        let task = tokio::spawn(run(config, sink, set_state, wakes.clone(), is_paused));
+        let task = tokio::spawn(run(config, channels, sink, set_state, wakes.clone(), is_paused));
         Self { state, wakes, paused, task }
     }
 
@@ -120,17 +130,13 @@ impl Drop for Listener {
 }
 
 async fn run(
-    config: ListenConfig,
+    mut config: ListenConfig,
+    mut channels: watch::Receiver<Vec<String>>,
     sink: Arc<dyn Sink>,
     state: watch::Sender<ListenState>,
     wakes: broadcast::Sender<Wake>,
     mut is_paused: watch::Receiver<bool>,
 ) {
-    if config.channels.is_empty() {
-        state.send_replace(ListenState::Off);
-        sink.emit(Event::Listen(Listen::Off));
-        return;
-    }
     let mut generation = 0;
     let (mut backoff, mut short_sessions) = (Backoff::default(), Backoff::default());
     let mut since = Instant::now();
@@ -140,6 +146,18 @@ async fn run(
     loop {
         if is_paused.wait_for(|paused| !*paused).await.is_err() {
             return;
+        }
+        if channels.has_changed().unwrap_or(false) {
+            config.channels = usable(&channels.borrow_and_update());
+        }
+        while config.channels.is_empty() {
+            state.send_replace(ListenState::Off);
+            sink.emit(Event::Listen(Listen::Off));
+            if channels.changed().await.is_err() {
+                return;
+            }
+            config.channels = usable(&channels.borrow_and_update());
+            since = Instant::now();
         }
         let mut is_read_only = None;
         let opened = tokio::select! {
@@ -152,14 +170,29 @@ async fn run(
                 generation += 1;
                 backoff = Backoff::default();
                 let (up, pid) = (Instant::now(), session.pid());
-                let channels = config.channels.iter().map(|c| clean(c)).collect();
-                sink.emit(Event::Listen(Listen::Up { pid, channels, phases, again: generation > 1 }));
+                let announce = |config: &ListenConfig, again| {
+                    let channels = config.channels.iter().map(|c| clean(c)).collect();
+                    sink.emit(Event::Listen(Listen::Up { pid, channels, phases, again }));
+                };
+                announce(&config, generation > 1);
                 state.send_replace(ListenState::Up { generation, pid, lost_at, phases });
                 let loss;
-                (loss, check_for_pooler) = tokio::select! {
-                    biased;
-                    lost = listen_until_lost(&config, &session, is_read_only, sink.as_ref(), &wakes) => lost,
-                    _ = is_paused.wait_for(|paused| *paused) => (ErrorDetails::new(None, "closed while pgwake is suspended"), false),
+                (loss, check_for_pooler) = loop {
+                    tokio::select! {
+                        biased;
+                        lost = listen_until_lost(&config, &session, is_read_only, sink.as_ref(), &wakes) => break lost,
+                        _ = is_paused.wait_for(|paused| *paused) => {
+                            break (ErrorDetails::new(None, "closed while pgwake is suspended"), false);
+                        }
+                        Ok(()) = channels.changed() => {}
+                    }
+                    config.channels = usable(&channels.borrow_and_update());
+                    // One transaction, so the channels that stay lose no wake-up.
+                    let sql = format!("unlisten *; {}", listen_sql(&config.channels));
+                    match session.batch(&sql, config.deadline).await {
+                        Ok(()) => announce(&config, false),
+                        Err(e) => break (e.details(), false),
+                    }
                 };
                 // Close the session first: `Listener::pause` returns as soon as the state changes, and the process is
                 // then suspended.
@@ -192,6 +225,18 @@ async fn run(
             }
         }
     }
+}
+
+/// Each channel once. Nobody can send a wake-up on a channel whose name is invalid.
+fn usable(channels: &[String]) -> Vec<String> {
+    let mut once = BTreeSet::new();
+    channels.iter().filter(|c| channel_problem(c).is_none() && once.insert(*c)).cloned().collect()
+}
+
+fn listen_sql(channels: &[String]) -> String {
+    // without quotes, PostgreSQL would turn the name into lower case, and no wake-up would arrive
+    let statements: Vec<String> = channels.iter().map(|c| format!("listen {}", quote_ident(c))).collect();
+    statements.join("; ")
 }
 
 enum Opened {
@@ -234,15 +279,12 @@ async fn open_session(
         // probably a pooler in session mode: the backend is ours while the session lasts
         session.batch(&format!("select {DISABLE_IDLE_TIMEOUT}"), config.deadline).await?;
     }
-    for channel in &config.channels {
-        // without quotes, PostgreSQL would turn the name into lower case, and no wake-up would arrive
-        match session.batch(&format!("listen {}", quote_ident(channel)), config.deadline).await {
-            // Manual, "Hot Standby": LISTEN is refused there. The next attempt notices a promotion.
-            Err(e) if e.sqlstate() == Some(sqlstate::READ_ONLY) => {
-                return Ok(Opened::Deaf("a standby sends no wake-ups".to_owned()));
-            }
-            done => done?,
+    match session.batch(&listen_sql(&config.channels), config.deadline).await {
+        // Manual, "Hot Standby": LISTEN is refused there. The next attempt notices a promotion.
+        Err(e) if e.sqlstate() == Some(sqlstate::READ_ONLY) => {
+            return Ok(Opened::Deaf("a standby sends no wake-ups".to_owned()));
         }
+        done => done?,
     }
     match find_listen_problem(config, &session, is_read_only).await? {
         None => {
@@ -274,7 +316,8 @@ async fn find_listen_problem(
             session.pid()
         )));
     }
-    let missing = config.channels.iter().find(|c| !channels.contains(c));
+    let channels: BTreeSet<String> = channels.into_iter().collect();
+    let missing = config.channels.iter().find(|c| !channels.contains(*c));
     Ok(missing
         .map(|c| format!("not listening on {}, so there is a pooler that isn't in session mode", clean(c))))
 }

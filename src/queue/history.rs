@@ -101,6 +101,9 @@ pub(crate) struct HistoryChange {
 pub(crate) struct HistoryWatch {
     server: Option<ServerPoint>,
     tables: HashMap<String, TablePoint>,
+    server_changes: u64,
+    /// For each table, `server_changes` when it was last read. Many queues are read in batches, and all must hear of it.
+    known_changes: HashMap<String, u64>,
     /// Some managed services refuse the functions for the WAL. Asking again would only fill their log.
     is_server_refused: bool,
 }
@@ -114,11 +117,14 @@ impl HistoryWatch {
     pub(crate) fn update(&mut self, now: HistoryPoint, queues: &[Queue]) -> HistoryChange {
         let server_note = now.server.and_then(|server| self.update_server(server));
         let mut change = HistoryChange::default();
-        let mut before = std::mem::take(&mut self.tables);
+        self.server_changes += u64::from(server_note.is_some());
         for (at, queue) in queues.iter().enumerate() {
             let relation = queue.profile().relation();
-            let (was, is) = (before.remove(&relation), now.tables.get(&relation).copied());
-            if let Some((was, is)) = was.zip(is).filter(|(was, is)| was != is) {
+            let (was, is) = (self.tables.remove(&relation), now.tables.get(&relation).copied());
+            let known_changes = self.known_changes.insert(relation.clone(), self.server_changes);
+            if known_changes.is_some_and(|known| known != self.server_changes) {
+                change.queues.push(at);
+            } else if let Some((was, is)) = was.zip(is).filter(|(was, is)| was != is) {
                 change.queues.push(at);
                 change.notes.extend(table_change(was, is).map(|how| {
                     format!("{}: the table's history has changed: {how}; {IDS_AGAIN}", queue.name())

@@ -15,7 +15,7 @@ pub use files::{migration_script, migrations, newest_version};
 pub(crate) use open_functions::OpenFunctions;
 pub(crate) use recognize::Recognized;
 
-use super::detect::OWN;
+use super::listing::OWN;
 use crate::model::{ErrorDetails, locker_name};
 use crate::postgres::{Backoff, DEADLINE, Error, Fields, OLDEST_SERVER, Session, Used, sqlstate};
 use crate::text::{clean, quote_literal};

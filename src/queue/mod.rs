@@ -15,6 +15,7 @@ mod finish;
 mod history;
 mod inspect;
 mod job_actions;
+mod listing;
 mod lost_claims;
 mod migrate;
 mod missing_indexes;
@@ -35,12 +36,14 @@ use std::sync::Arc;
 pub use check_plans::CheckedStatement;
 pub use claim::{Claim, ClaimRequest, Job, JobFilter, Mark, NextDue, compare_ids};
 pub use detect::open_all;
+pub(crate) use detect::{Found, find_queues, list_queues, open_named};
 pub use enqueue::NewJob;
 pub use faults::*;
 pub use finish::{Failure, Finished, Giveback};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
 pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub(crate) use job_actions::{Exceptions, by_case};
+pub(crate) use listing::Listing;
 pub use lost_claims::LostClaim;
 pub use migrate::{
     Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
@@ -64,6 +67,9 @@ use profile::{Library, Profile};
 
 /// SQL that creates one role for watching queues and one for acting on them, each with as few rights as possible.
 pub const ROLES: &str = include_str!("roles.sql");
+
+/// Number of queues whose statements are sent at once. A statement's time limit includes the wait for those before it.
+pub(crate) const BATCH: usize = 64;
 
 /// Drops the trailing parameters that `sql` doesn't use, for example when there is no audit table.
 fn used_params<'a, 'b>(sql: &str, params: &'a [Param<'b>]) -> &'a [Param<'b>] {

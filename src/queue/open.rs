@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::join_all;
 use tokio::join;
+use tokio::sync::OnceCell;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
@@ -10,7 +12,7 @@ use super::missing_indexes::{MissingFigures, find_missing};
 use super::pauses::find_pauses;
 use super::profile::{Library, Profile};
 use super::sql::{LibraryBuilder, Statements, Types};
-use super::{Inner, Queue, ReadFrom};
+use super::{BATCH, Inner, Queue, ReadFrom};
 use crate::postgres::{Error, Fields, Param, Session, Used};
 use crate::text::{channel_problem, clean, quote_ident, quote_literal};
 
@@ -59,7 +61,9 @@ select current_database()::text, current_user::text, n.oid is not null, c.oid is
                  where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped), '{}'),
        coalesce((select array_agg(format_type(a.atttypid, -1) order by a.attnum) from pg_attribute a
                  where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped), '{}'),
-       getdatabaseencoding() = 'SQL_ASCII', coalesce(case when c.relhassubclass then 'p' else c.relkind::text end, '')
+       getdatabaseencoding() = 'SQL_ASCII', coalesce(case when c.relhassubclass then 'p' else c.relkind::text end, ''),
+       coalesce(c.relkind = 'r' and not c.relhassubclass
+                and greatest(c.reltuples, pg_stat_get_live_tuples(c.oid)) < 1000, false)
 from (select 1) one
 left join pg_namespace n on n.nspname = $1
 left join pg_class c on c.relnamespace = n.oid and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
@@ -79,6 +83,8 @@ struct Table {
     may_write: bool,
     may_delete: bool,
     is_sql_ascii: bool,
+    /// Whether the statistics say that the table has too few rows to need an index.
+    is_tiny: bool,
 }
 
 impl Table {
@@ -93,6 +99,7 @@ impl Table {
             may_write: row.field(5)?,
             may_delete: row.field(6)?,
             is_sql_ascii: row.field(9)?,
+            is_tiny: row.field(11)?,
         };
         if profile.schema == "pgwake" {
             // An older schema works without the columns of newer migrations.
@@ -174,44 +181,75 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
     row.get(0)
 }
 
-/// Which audit tables this role may write to, and whether the queue is marked as scratch.
+/// Which audit tables this role may write to, and which tables are marked as scratch.
 struct Extras {
     audit: bool,
     audit_actions: bool,
-    is_scratch: bool,
+    scratch: Vec<String>,
 }
 
 impl Extras {
-    async fn find(session: &Session, profile: &Profile) -> Result<Self, Error> {
+    async fn find(session: &Session, relations: &[String]) -> Result<Self, Error> {
         let rows = session.query(EXTRAS, &[]).await?;
         let tables = rows.iter().map(|row| row.field(0)).collect::<Result<Vec<String>, _>>()?;
         let may_use = async |table: &str| {
             let name = format!("pgwake.{table}");
             tables.iter().any(|t| t == table) && session.ensure_trusted(Used::Written(&name)).await.is_ok()
         };
-        let is_scratch = async || {
-            let sql = "select from pgwake.scratch where relation = $1";
-            let relation = profile.relation();
-            Ok::<_, Error>(
-                may_use("scratch").await
-                    && !session.query(sql, &[(&relation, Type::TEXT)]).await?.is_empty(),
-            )
+        let scratch = async || -> Result<Vec<String>, Error> {
+            if !may_use("scratch").await {
+                return Ok(Vec::new());
+            }
+            let sql = "select relation from pgwake.scratch where relation = any ($1)";
+            let rows = session.query(sql, &[(&relations, Type::TEXT_ARRAY)]).await?;
+            rows.iter().map(|row| row.field(0)).collect()
         };
-        let (audit, audit_actions, is_scratch) =
-            join!(may_use("releases"), may_use("actions"), is_scratch());
-        Ok(Self { audit, audit_actions, is_scratch: is_scratch? })
+        let (audit, audit_actions, scratch) = join!(may_use("releases"), may_use("actions"), scratch());
+        Ok(Self { audit, audit_actions, scratch: scratch? })
     }
+}
+
+/// Queues that are opened together, and what they share.
+struct Batch {
+    relations: Vec<String>,
+    extras: OnceCell<Extras>,
+    is_one_of_many: bool,
+}
+
+impl Batch {
+    fn new(profiles: &[Profile], is_one_of_many: bool) -> Self {
+        let relations = profiles.iter().map(Profile::relation).collect();
+        Self { relations, extras: OnceCell::new(), is_one_of_many }
+    }
+}
+
+/// Opens the queues of a batch concurrently, because each round trip may be slow. Stops when the session is lost.
+pub(super) async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<Result<Queue, QueueError>> {
+    let mut opened = Vec::with_capacity(profiles.len());
+    for some in profiles.chunks(BATCH) {
+        let batch = Batch::new(some, profiles.len() > BATCH);
+        opened.extend(join_all(some.iter().map(|p| Queue::open_in(session, p.clone(), &batch))).await);
+        if opened.iter().any(|queue| matches!(queue, Err(QueueError::Pg(e)) if e.is_session_lost())) {
+            break;
+        }
+    }
+    opened
 }
 
 impl Queue {
     /// Checks every name of the profile against the catalog and builds its statements.
-    pub async fn open(session: &Session, mut profile: Profile) -> Result<Self, QueueError> {
+    pub async fn open(session: &Session, profile: Profile) -> Result<Self, QueueError> {
+        let batch = Batch::new(std::slice::from_ref(&profile), false);
+        Self::open_in(session, profile, &batch).await
+    }
+
+    async fn open_in(session: &Session, mut profile: Profile, batch: &Batch) -> Result<Self, QueueError> {
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
         let (trusted, extras, pauses, sequence) = join!(
             session.ensure_trusted(Used::Read(&relation)),
-            Extras::find(session, &profile),
+            batch.extras.get_or_try_init(|| Extras::find(session, &batch.relations)),
             find_pauses(session, &profile),
             find_sequence(session, &profile, &table),
         );
@@ -221,7 +259,7 @@ impl Queue {
             let met = find_met_conditions(session, library).await?;
             library.keep_fitting(&met);
         }
-        let types = table.types(&profile, &extras);
+        let types = table.types(&profile, extras);
         let mut missing = MissingFigures::default();
         let (sql, library) = match profile.library.clone() {
             None => Statements::for_plain(&profile, &types),
@@ -234,7 +272,10 @@ impl Queue {
                 for function in &library.calls {
                     session.ensure_trusted(Used::Function(function)).await?;
                 }
-                missing = find_missing(session, &builder.trials(), &library).await?;
+                // Planning every statement is most of the cost of opening a queue.
+                let skips_plans = batch.is_one_of_many && table.is_tiny;
+                let trials = if skips_plans { Vec::new() } else { builder.trials() };
+                missing = find_missing(session, &trials, &library).await?;
                 (builder.statements(&missing), *library)
             }
         };
@@ -244,7 +285,7 @@ impl Queue {
             profile,
             library,
             sql,
-            scratch: extras.is_scratch,
+            scratch: extras.scratch.contains(&relation),
             pauses,
             may_write: table.may_write && !is_view,
             may_delete: table.may_delete && !is_view,
@@ -270,7 +311,7 @@ async fn find_met_conditions(session: &Session, library: &Library) -> Result<BTr
 }
 
 /// Maximum number of channels per queue.
-const CHANNELS: usize = 64;
+const CHANNELS: usize = 1_000;
 
 /// Runs a profile's channel query. Returns the main channel and any additional ones.
 async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {

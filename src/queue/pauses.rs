@@ -15,6 +15,17 @@ pub struct Claimable {
     pub jobs: u64,
     pub more: bool,
     pub oldest: Option<f64>,
+    /// Whether the search stopped at a limit before it could find the oldest job.
+    pub is_cut: bool,
+}
+
+impl Claimable {
+    pub(crate) fn oldest_if_known(self) -> Result<Option<f64>, Error> {
+        if self.is_cut {
+            return Err(Error::Value("too many jobs or types to look past the paused ones".to_owned()));
+        }
+        Ok(self.oldest)
+    }
 }
 
 /// The statements that list, pause and resume. `None` if the queue has no trusted pause table that this role may read.
@@ -95,7 +106,9 @@ impl Queue {
     pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
         let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
         let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
-        let (jobs, oldest, more): (i64, _, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
-        Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest })
+        let (jobs, oldest, more): (i64, Option<f64>, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
+        // A library's jobs are read oldest first, so any job that isn't paused is the right one. Ours are read type by type.
+        let is_cut = more && (oldest.is_none() || !self.pauses_named_queues());
+        Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest, is_cut })
     }
 }

@@ -49,12 +49,13 @@ fn list_sql() -> String {
     let (counters, times) = (Counters::NAMES.join(", "), TIMES.join(", "));
     format!(
         "select name, ledger, host, pid, version, started_at, seen_at, array[{counters}], array[{times}], budget, reconnects,
-           array(select left(t.name, 200) from jsonb_array_elements_text(to_jsonb(w) -> 'types') t(name) limit 50),
+           array(select left(t.name, 200) from jsonb_array_elements_text(to_jsonb(w) -> 'types') t(name) limit 1000),
            (to_jsonb(w) ->> 'backend')::int
-         from pgwake.workers w
-         where ledger = $1 and seen_at > now() - interval '1 hour' and isfinite(seen_at) and isfinite(started_at)
-         order by name
-         limit 1000"
+         from (select * from pgwake.workers
+               where ledger = $1 and seen_at > now() - interval '1 hour'
+                 and isfinite(seen_at) and isfinite(started_at)
+               order by seen_at desc limit 1000) w
+         order by name"
     )
 }
 
@@ -109,7 +110,7 @@ pub async fn delete_worker(session: &Session, name: &str, host: &str, pid: i32) 
     session.query(sql, &params).await.map(drop)
 }
 
-/// Reads the workers of a queue that were seen in the last hour.
+/// Reads the workers of a queue that were seen in the last hour. If there are too many, the dead ones are left out first.
 pub async fn workers(session: &Session, queue: &str) -> Result<Vec<WorkerRow>, Error> {
     let rows = session.query(&list_sql(), &[(&queue, Type::TEXT)]).await?;
     rows.iter().map(worker).collect()

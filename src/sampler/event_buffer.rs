@@ -10,6 +10,7 @@ use tokio::sync::Notify;
 
 use crate::model::{Event, Sink, WorkerEvent};
 
+/// Samples and backlogs don't count, because there's at most one of each per queue.
 const CAPACITY: usize = 1024;
 
 #[derive(Default)]
@@ -62,6 +63,10 @@ fn is_message(event: &Event) -> bool {
     }
 }
 
+fn is_figures(event: &Event) -> bool {
+    matches!(event, Event::Sample(_) | Event::Backlog(_))
+}
+
 impl Sink for EventBuffer {
     fn emit(&self, event: Event) {
         {
@@ -87,8 +92,9 @@ impl Sink for EventBuffer {
                 }
                 _ => q.events.push_back(event),
             }
-            while q.events.len() > CAPACITY {
-                let oldest = q.events.iter().position(is_message).unwrap_or(0);
+            if q.events.len() > CAPACITY && q.events.iter().filter(|e| !is_figures(e)).count() > CAPACITY {
+                let any = || q.events.iter().position(|e| !is_figures(e));
+                let oldest = q.events.iter().position(is_message).or_else(any).unwrap_or(0);
                 q.events.remove(oldest);
                 q.dropped += 1;
             }
@@ -117,6 +123,14 @@ mod tests {
         assert_eq!(events.try_next(), Some(sample("outbox", 1)));
         assert_eq!(events.try_next(), Some(sample("jobs", 2)));
         assert_eq!(events.try_next(), None);
+    }
+
+    #[test]
+    fn a_pass_over_many_queues_loses_nothing() {
+        let events = EventBuffer::default();
+        log_note(&events, "first");
+        (0..CAPACITY * 2).for_each(|n| events.emit(sample(&n.to_string(), 1)));
+        assert_eq!(std::iter::from_fn(|| events.try_next()).count(), CAPACITY * 2 + 1);
     }
 
     #[test]

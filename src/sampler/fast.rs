@@ -192,7 +192,8 @@ async fn ask_locks(
 }
 
 /// Samples all queues. Also returns whether the server is a standby. Fails if the session is lost or the server's
-/// clock can't be read.
+/// clock can't be read. If these `queues` are one batch of many, row locks are only checked once jobs are seen to wait.
+#[expect(clippy::too_many_arguments, reason = "the sampler lends parts of itself separately")]
 pub(super) async fn run_pass(
     session: &Session,
     queues: &[Queue],
@@ -201,6 +202,7 @@ pub(super) async fn run_pass(
     sampling: &Sampling,
     thresholds: &Thresholds,
     number: u64,
+    is_one_of_many: bool,
 ) -> Result<(Vec<Sample>, bool), Error> {
     let (long_transaction, probe_timeout) =
         (Duration::from_secs_f64(thresholds.long_transaction_s), sampling.probe_timeout);
@@ -214,7 +216,7 @@ pub(super) async fn run_pass(
     let ask = |queue: &Queue| {
         let is_slow = histories.get(queue.name()).is_some_and(|history| history.low_mark.is_slow());
         let cap = if is_slow { sampling.cap.min(SLOW_CAP) } else { sampling.cap };
-        let check_locks = needs_lock_check(histories, queue.name());
+        let check_locks = needs_lock_check(histories, queue.name()).unwrap_or(!is_one_of_many);
         let last = histories.get(queue.name()).and_then(|history| history.last.as_ref());
         let is_paused = queue.pauses_table().is_some()
             && last.is_none_or(|s| s.pauses.value().is_some_and(|all| !all.is_empty()));
@@ -273,12 +275,12 @@ pub(super) fn reading<T>(answer: Result<T, Error>, at: DateTime<Utc>) -> Reading
     }
 }
 
-/// Whether due jobs were waiting in the last pass, so that row locks may be the reason. Also true in the first pass.
-fn needs_lock_check(histories: &Histories, queue: &str) -> bool {
-    let Some(last) = histories.get(queue).and_then(|h| h.last.as_ref()) else { return true };
+/// Whether due jobs were waiting in the last pass, so that row locks may be the reason. `None` in the first pass.
+fn needs_lock_check(histories: &Histories, queue: &str) -> Option<bool> {
+    let last = histories.get(queue)?.last.as_ref()?;
     let oldest = last.vitals.oldest_ready.current().copied().flatten();
-    oldest.is_some_and(|seconds| seconds >= LOCK_CHECK_AFTER)
-        || last.counts.expired.current().is_some_and(|n| *n > 0)
+    let has_expired = last.counts.expired.current().is_some_and(|n| *n > 0);
+    Some(has_expired || oldest.is_some_and(|seconds| seconds >= LOCK_CHECK_AFTER))
 }
 
 /// Growth of the notification queue per second. A single burst isn't a trend, so it must have grown in both halves of the
@@ -474,7 +476,7 @@ fn build_sample(
             Err(e) => Reading::unknown(e.trouble()),
         };
         counts.ready = ready.or_last(&last.counts.ready);
-        oldest = claimable.map(|c| c.oldest);
+        oldest = claimable.and_then(|c| c.oldest_if_known());
     }
     let leases = reading(answers.leases, now);
     let hides_rows = evidence.row_security.current() == Some(&true);

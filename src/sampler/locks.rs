@@ -16,6 +16,7 @@ const MAX_SESSIONS: i64 = bounds::SESSIONS as i64;
 /// Maximum number of waiting sessions whose blockers are looked up, longest waits first.
 const MAX_WAITS: i64 = bounds::WAITS as i64;
 const MAX_NOTIFY_WAITERS: i64 = 20;
+/// Maximum number of locks that are listed for each table.
 const MAX_TABLE_LOCKS: i64 = 20;
 const MAX_QUERY_BYTES: u32 = 400;
 const MAX_NAME_BYTES: u32 = 512;
@@ -263,9 +264,12 @@ pub(super) async fn list_table_locks(
 ) -> Result<Vec<Vec<TableLock>>, Error> {
     let sql = format!(
         "with l as materialized (
-           select l.*, (to_jsonb(l) ->> 'waitstart')::timestamptz as since
-           from pg_locks l where {AGAINST_CLAIMS}
-           order by since nulls first limit $2
+           select * from (
+             select l.*, w.since,
+                    row_number() over (partition by l.relation order by w.since nulls first) as place
+             from pg_locks l, lateral (select (to_jsonb(l) ->> 'waitstart')::timestamptz) w(since)
+             where {AGAINST_CLAIMS}
+           ) l where place <= $2
          )
          select r.n, l.pid,
                 (select {gid} from pg_locks t join pg_prepared_xacts p on p.transaction = t.transactionid

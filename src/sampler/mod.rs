@@ -5,6 +5,8 @@ mod fast;
 mod leases;
 mod locks;
 mod low_mark;
+mod opened;
+mod queue_changes;
 mod rates;
 mod run;
 pub(crate) mod server_figures;
@@ -14,6 +16,7 @@ mod vacuum_blockers;
 mod worker_steps;
 
 pub use event_buffer::{EventBuffer, log_note};
-pub use run::{Sampler, Setup, pause};
+pub use opened::Setup;
+pub use run::{Sampler, pause};
 pub use slow::SlowSampler;
 pub use worker_steps::watch;

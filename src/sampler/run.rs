@@ -1,25 +1,26 @@
 //! Runs the fast pass in a loop on a read-only session, and reconnects when the session is lost.
 
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
+use futures_util::future::join_all;
 use tokio::join;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use super::fast::{Histories, Rewinds, run_pass};
-use super::server_figures::{self, ReadOnlyDefault};
-use super::standby;
-use crate::config::{Sampling, Thresholds};
+use super::opened::{Opened, Setup, open};
+use super::queue_changes::describe_changes;
+use super::slow::read_for_findings;
+use crate::config::Sampling;
 use crate::model::{
-    ErrorDetails, Event, Link, Note, Reading, Role, Sample, Server, Sink, Trouble, WorkerRow,
+    Backlog, Cost, ErrorDetails, Event, Link, Note, Reading, Sample, Server, Sink, Trouble, WorkerRow,
+    describe_unlisted,
 };
-use crate::postgres::{Backoff, Conninfo, Error, Purpose, Session, sqlstate};
-use crate::queue::profile::Profile;
-use crate::queue::{self, Queue, QueueError};
+use crate::postgres::{Backoff, Error, sqlstate};
+use crate::queue::{self, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
 const MAX_STATEMENTS: u32 = 9;
@@ -27,37 +28,20 @@ const MAX_STATEMENTS: u32 = 9;
 const EXTRA_TIME: Duration = Duration::from_secs(2);
 /// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
 const READ_ONLY_CHECK_EVERY: u64 = 2;
-/// Passes between checks for new queues and for created or dropped indexes.
+/// Passes between checks for new grants and channels, and for created or dropped indexes.
 const CATALOG_CHECK_EVERY: u64 = 30;
 /// After an outage, workers may take this long to reconnect and to report again.
 const WORKERS_RETURN: Duration = Duration::from_secs(15);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
 
-#[derive(Clone, Debug)]
-pub struct Setup {
-    pub conninfo: Conninfo,
-    /// Queues to read. Without any, all known queues in the database are read.
-    pub profiles: Vec<Profile>,
-    pub sampling: Sampling,
-    pub thresholds: Thresholds,
-    /// Reason why actions are off, from the command line or the configuration file.
-    pub read_only: Option<String>,
-}
-
-impl Setup {
-    /// All known queues, with the default settings.
-    pub fn new(conninfo: Conninfo) -> Self {
-        let (sampling, thresholds) = (Sampling::default(), Thresholds::default());
-        Self { conninfo, profiles: Vec::new(), sampling, thresholds, read_only: None }
-    }
-}
-
 pub struct Sampler {
     setup: Setup,
     open: Opened,
-    /// Names of all queues that have ever been found. Missing ones are searched for again.
-    known: BTreeSet<String>,
+    /// Wake-up channels of the open queues.
+    channels: watch::Sender<Vec<String>>,
+    /// Name of the queue on the screen.
+    shown: watch::Sender<Option<String>>,
     histories: Histories,
     rewinds: Rewinds,
     passes: u64,
@@ -73,10 +57,11 @@ pub struct Sampler {
 
 impl Sampler {
     pub async fn connect(setup: Setup) -> Result<Self, QueueError> {
-        let open = open_for_passes(&setup).await?;
+        let open = open_for_passes(&setup, &[]).await?;
         Ok(Self {
             setup,
-            known: open.names().collect(),
+            channels: watch::Sender::new(queue::channels(&open.queues)),
+            shown: watch::Sender::new(None),
             open,
             histories: Histories::default(),
             rewinds: Rewinds::default(),
@@ -92,7 +77,15 @@ impl Sampler {
         &self.open.server
     }
 
+    /// Warnings about queues that aren't read.
     pub fn left_out(&self) -> Vec<String> {
+        let mut lines = self.untrusted();
+        lines.extend(describe_unlisted(self.open.server.unlisted));
+        lines
+    }
+
+    /// Warnings about queues that aren't read because of their owner.
+    pub(crate) fn untrusted(&self) -> Vec<String> {
         self.open.session.left_out()
     }
 
@@ -100,31 +93,94 @@ impl Sampler {
         &self.open.queues
     }
 
+    /// The wake-up channels of the queues, which change when queues come and go.
+    pub(crate) fn channels(&self) -> watch::Receiver<Vec<String>> {
+        self.channels.subscribe()
+    }
+
+    /// Takes the name of a queue that's also sampled between passes, if passes over all queues are rare.
+    pub(crate) fn shown(&self) -> watch::Sender<Option<String>> {
+        self.shown.clone()
+    }
+
+    /// Fails with [`Error::Changed`] if a queue has come or gone. Call it between passes. It asks only every few seconds.
+    pub(crate) async fn ensure_same_tables(&mut self) -> Result<(), Error> {
+        self.open.ensure_same_tables(&self.setup.profiles, false).await
+    }
+
+    /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
         self.passes += 1;
+        let began = Instant::now();
+        let queues = self.open.queues.clone();
+        let (mut samples, mut took) = (Vec::with_capacity(queues.len()), 0.0);
+        for (at, batch) in queues.chunks(BATCH).enumerate() {
+            let checks_access = at == 0 && self.passes.is_multiple_of(READ_ONLY_CHECK_EVERY);
+            let read = self.read_batch(batch, checks_access).await?;
+            took += read.first().map_or(0.0, |s| s.cost.pass_ms);
+            samples.extend(read);
+        }
+        let mut effective = self.stretch(took);
+        if queues.len() > BATCH {
+            // The next samples can't arrive sooner, and these must not count as stale until then.
+            effective = effective.max(began.elapsed());
+        }
+        self.complete(&mut samples, took, effective);
+        if self.passes > 1 && samples.iter().any(is_missing) {
+            self.open.ensure_same_tables(&self.setup.profiles, true).await?;
+        }
+        if self.passes.is_multiple_of(CATALOG_CHECK_EVERY) {
+            self.open.ensure_same_queues(&self.setup.profiles).await?;
+        }
+        Ok(samples)
+    }
+
+    /// Reads the figures by job type that findings need, for the queues in which jobs wait. It costs much less than a
+    /// pass of the slow sampler.
+    pub(crate) async fn read_waiting(&self, samples: &[Sample]) -> Vec<Backlog> {
+        let waits = |sample: &Sample| !matches!(sample.vitals.oldest_ready.current(), Some(None));
+        let waiting: Vec<_> = self.open.queues.iter().zip(samples).filter(|(_, s)| waits(s)).collect();
+        let (session, limit) = (&self.open.session, self.setup.sampling.by_type);
+        let mut backlogs = Vec::new();
+        for batch in waiting.chunks(BATCH) {
+            let reads =
+                batch.iter().map(|(queue, sample)| read_for_findings(session, queue, sample, limit));
+            backlogs.extend(join_all(reads).await);
+        }
+        backlogs
+    }
+
+    async fn read_batch(&mut self, queues: &[Queue], checks_access: bool) -> Result<Vec<Sample>, Error> {
         let (sampling, thresholds) = (self.setup.sampling, self.setup.thresholds);
-        let deadline = pass_deadline(self.open.queues.len(), sampling.probe_timeout);
-        let checks_access = self.passes.is_multiple_of(READ_ONLY_CHECK_EVERY);
+        let deadline = pass_deadline(queues.len(), sampling.probe_timeout);
+        let is_one_of_many = self.open.queues.len() > BATCH;
         let run = async {
             join!(
                 run_pass(
                     &self.open.session,
-                    &self.open.queues,
+                    queues,
                     &mut self.histories,
                     &mut self.rewinds,
                     &sampling,
                     &thresholds,
                     self.passes,
+                    is_one_of_many,
                 ),
                 async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } },
             )
         };
         let (pass, access) = timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))?;
-        let (mut samples, in_recovery) = pass?;
-        let took = samples.first().map_or(0.0, |s| s.cost.pass_ms);
-        let effective = self.stretch(took);
-        for sample in &mut samples {
+        let (samples, in_recovery) = pass?;
+        self.open.ensure_same_role(in_recovery)?;
+        access?;
+        Ok(samples)
+    }
+
+    /// Fills in what only the sampler knows: the cost of the whole pass, and the state of the connection.
+    fn complete(&self, samples: &mut [Sample], took_ms: f64, effective: Duration) {
+        for sample in samples {
             sample.evidence.read_only = self.open.is_read_only(sample.taken_at);
+            sample.cost.pass_ms = took_ms;
             sample.cost.effective_ms = u64::try_from(effective.as_millis()).unwrap_or(u64::MAX);
             // Workers couldn't report during the outage, so don't show them as dead yet.
             let is_silent = |w: &WorkerRow, before| {
@@ -139,13 +195,6 @@ impl Sampler {
                 sample.workers = Reading::unknown(Trouble::Failed { sqlstate: None, text });
             }
         }
-        self.open.ensure_same_role(in_recovery)?;
-        access?;
-        if checks_access {
-            let is_due = self.passes.is_multiple_of(CATALOG_CHECK_EVERY);
-            self.open.ensure_same_queues(self.known.len(), &self.setup.profiles, is_due).await?;
-        }
-        Ok(samples)
     }
 
     /// Interval to the next pass. It gets longer if the passes take more than their share of the time.
@@ -194,11 +243,23 @@ impl Sampler {
 
     /// Opens a new session and looks for queues again.
     pub async fn reopen(&mut self) -> Result<(), QueueError> {
-        self.open = open_for_passes(&self.setup).await?;
+        let open = open_for_passes(&self.setup, &self.open.queues).await?;
+        let before = std::mem::replace(&mut self.open, open).server.queues;
+        let after = &self.open.server.queues;
+        for old in before {
+            if !after.iter().any(|new| new.name == old.name && new.relation == old.relation) {
+                self.histories.remove(&old.name);
+            }
+        }
+        let channels = queue::channels(&self.open.queues);
+        if *self.channels.borrow() != channels {
+            self.channels.send_replace(channels);
+        }
         Ok(())
     }
 
     async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
+        let before = self.open.server.queues.clone();
         self.reopen().await?;
         self.is_lost = false;
         // A second disconnect soon after the first belongs to the same outage.
@@ -206,10 +267,8 @@ impl Sampler {
         let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
         self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
-        self.known.extend(self.open.names());
-        for name in self.known.iter().filter(|name| self.open.names().all(|n| n != **name)) {
-            let text = format!("{name}: the table is gone; pgwake keeps looking for it");
-            sink.emit(Event::Note(Note { warn: true, text }));
+        for note in describe_changes(&before, &self.open.server.queues) {
+            sink.emit(Event::Note(note));
         }
         Ok(())
     }
@@ -246,21 +305,64 @@ impl Sampler {
             for text in self.rewinds.notes.drain(..) {
                 sink.emit(Event::Note(Note { warn: true, text }));
             }
+            let cost = samples.first().map(|s| s.cost).unwrap_or_default();
             for sample in samples {
                 sink.emit(Event::Sample(Box::new(sample)));
             }
+            self.wait_for_pass(began + pause, cost, sink, intervals).await?;
+        }
+    }
+
+    /// Waits until the next pass is due. Meanwhile, the shown queue is sampled alone, so that hundreds of other queues
+    /// don't slow down the screen. `cost` is that of the last pass.
+    async fn wait_for_pass(
+        &mut self,
+        due: Instant,
+        cost: Cost,
+        sink: &dyn Sink,
+        intervals: &mut watch::Receiver<Duration>,
+    ) -> Result<(), Error> {
+        let mut shown = self.shown.subscribe();
+        let mut pause = self.setup.sampling.interval;
+        loop {
+            self.ensure_same_tables().await?;
+            let left = due.saturating_duration_since(Instant::now());
+            let has_room = shown.borrow_and_update().is_some() && pause * 2 <= left;
             tokio::select! {
                 biased;
-                loss = self.open.session.wait_ended() => return Err(Error::Statement(loss).into()),
+                loss = self.open.session.wait_ended() => return Err(Error::Statement(loss)),
                 // the next pass starts at once, so that the screen shows the new interval
                 Ok(()) = intervals.changed() => {
                     let interval = *intervals.borrow_and_update();
                     self.setup.sampling.interval = interval.clamp(MIN_INTERVAL, MAX_INTERVAL);
+                    return Ok(());
                 }
-                () = sleep(pause.saturating_sub(began.elapsed())) => {}
+                () = sleep(left) => return Ok(()),
+                () = sleep(pause), if has_room => {}
+                () = sleep_until(self.open.list_again_at.into()) => {}
+                Ok(()) = shown.changed() => {}
             }
+            let name = shown.borrow().clone();
+            let queue = self.open.queues.iter().find(|queue| Some(queue.name()) == name.as_deref());
+            let Some(queue) = queue.cloned() else { continue };
+            let mut samples = match self.read_batch(&[queue], false).await {
+                Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Vec::new(),
+                samples => samples?,
+            };
+            if samples.iter().any(is_missing) {
+                self.open.ensure_same_tables(&self.setup.profiles, true).await?;
+            }
+            let took_ms = samples.first().map_or(cost.pass_ms, |sample| sample.cost.pass_ms);
+            let Sampling { interval, budget, .. } = self.setup.sampling;
+            pause = stretch_interval(interval, [took_ms; 3], budget);
+            self.complete(&mut samples, cost.pass_ms, Duration::from_millis(cost.effective_ms));
+            samples.into_iter().for_each(|sample| sink.emit(Event::Sample(Box::new(sample))));
         }
     }
+}
+
+fn is_missing(sample: &Sample) -> bool {
+    sample.counts.ready.trouble() == Some(&Trouble::Missing)
 }
 
 /// Reports the error and waits before the next attempt. Returns `true` if `stop` was requested.
@@ -304,128 +406,10 @@ fn stretch_interval(interval: Duration, recent_ms: [f64; 3], budget: f64) -> Dur
     interval.max(needed.min(MAX_INTERVAL))
 }
 
-/// An open session, the server's details, and the queues that were found.
-pub(super) struct Opened {
-    pub(super) session: Session,
-    pub(super) server: Server,
-    pub(super) queues: Vec<Queue>,
-    read_only_default: Option<ReadOnlyDefault>,
-}
-
-impl Opened {
-    fn names(&self) -> impl Iterator<Item = String> {
-        self.queues.iter().map(|queue| queue.name().to_owned())
-    }
-
-    /// Fails if there are more queues than when the session started, or if the set of figures that lack an index has
-    /// changed. Only checks if `is_due`, or if fewer than `known` queues are open.
-    pub(super) async fn ensure_same_queues(
-        &self,
-        known: usize,
-        profiles: &[Profile],
-        is_due: bool,
-    ) -> Result<(), Error> {
-        if self.queues.len() >= known && !is_due {
-            return Ok(());
-        }
-        let has_changed = |now: &Queue| {
-            let same_table = |q: &&Queue| q.profile().relation() == now.profile().relation();
-            let before = self.queues.iter().find(same_table);
-            before.is_some_and(|before| !now.missing_figures().has_same_indexes(before.missing_figures()))
-        };
-        match queue::open_all(&self.session, profiles).await {
-            Ok(found) if found.len() > self.queues.len() => Err(Error::Changed("found a new queue")),
-            Ok(found) if found.iter().any(has_changed) => Err(Error::Changed("the indexes have changed")),
-            Err(QueueError::Pg(e)) if e.is_session_lost() => Err(e),
-            _ => Ok(()),
-        }
-    }
-
-    /// Fails if a standby was promoted, or a primary became a standby.
-    pub(super) fn ensure_same_role(&self, in_recovery: bool) -> Result<(), Error> {
-        match (self.server.role == Role::Standby, in_recovery) {
-            (true, false) => Err(Error::Changed("the server was promoted")),
-            (false, true) => Err(Error::Changed("the server became a standby")),
-            _ => Ok(()),
-        }
-    }
-
-    /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting changes.
-    fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
-        match &self.read_only_default {
-            _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
-            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
-                "this role is set to read-only, and others may not be".to_owned(),
-            )),
-            Some(default) => Reading::exact(default.is_on(), at),
-            None => Reading::default(),
-        }
-    }
-
-    /// Fails if default_transaction_read_only has changed.
-    pub(super) async fn ensure_same_write_access(&self) -> Result<(), Error> {
-        let now = match server_figures::read_only_default(&self.session).await {
-            Ok(now) => now,
-            Err(e) if e.is_session_lost() => return Err(e),
-            Err(_) => return Ok(()),
-        };
-        match &self.read_only_default {
-            Some(before) if now != *before => {
-                Err(Error::Changed("default_transaction_read_only has changed, so pgwake connects again"))
-            }
-            _ => Ok(()),
-        }
-    }
-}
-
-async fn open_for_passes(setup: &Setup) -> Result<Opened, QueueError> {
-    let mut opened = open(setup).await?;
+async fn open_for_passes(setup: &Setup, before: &[Queue]) -> Result<Opened, QueueError> {
+    let mut opened = open(setup, before).await?;
     opened.session.plan_once().await?;
     Ok(opened)
-}
-
-pub(super) async fn open(setup: &Setup) -> Result<Opened, QueueError> {
-    let session = Session::connect(&setup.conninfo, Purpose::Stats).await?;
-    let lock_limit = server_figures::lock_limit(setup.sampling.probe_timeout).as_millis().to_string();
-    let limits = [("lock_timeout", lock_limit.as_str())];
-    let (server, read_only_default, limited) = join!(
-        server_figures::server(&session),
-        server_figures::read_only_default(&session),
-        session.set(&limits)
-    );
-    let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
-    limited?;
-    let queues = queue::open_all(&session, &setup.profiles).await?;
-    if queues.is_empty() {
-        return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
-    }
-    // Set the statement timeout only now, because opening the queues may take longer than it allows.
-    let probe = setup.sampling.probe_timeout;
-    server_figures::set_limits(&session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
-        .await?;
-    let read_only = setup.read_only.clone().or_else(|| {
-        if in_recovery {
-            return Some("this server is a standby".to_owned());
-        }
-        if read_only_default.as_ref().is_some_and(ReadOnlyDefault::is_on) {
-            return Some("default_transaction_read_only is on".to_owned());
-        }
-        // actions are off only if they are off for every queue
-        let mut why = queues.iter().map(Queue::why_read_only).collect::<Option<Vec<_>>>()?;
-        (!why.is_empty()).then(|| why.remove(0))
-    });
-    let server = Server {
-        address: match setup.conninfo.hosts.len() {
-            1 => setup.conninfo.address(),
-            _ => setup.conninfo.address_at(session.place()),
-        },
-        version,
-        role: if in_recovery { Role::Standby } else { Role::Primary },
-        read_only,
-        pid: session.pid(),
-        queues: queues.iter().map(Queue::facts).collect(),
-    };
-    Ok(Opened { session, server, queues, read_only_default })
 }
 
 #[cfg(test)]

@@ -14,19 +14,21 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::fast::reading;
-use super::run::{Opened, Setup, open};
+use super::opened::{Opened, Setup, open};
 use super::server_figures::Clock;
 use super::{server_figures, standby, vacuum_blockers};
+use crate::config::Sampling;
 use crate::model::{
-    Backlog, ErrorDetails, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sink,
-    Trouble,
+    Backlog, ErrorDetails, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sample,
+    Sink, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::{Queue, QueueError};
+use crate::queue::{BATCH, Queue, QueueError};
 
 const DEADLINE: Duration = Duration::from_secs(5);
-/// Opening a session takes many round trips.
-const OPEN_DEADLINE: Duration = Duration::from_secs(20);
+const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
+/// Opening a session takes many round trips, and there may be a thousand queues.
+const OPEN_DEADLINE: Duration = Duration::from_secs(60);
 const MAX_LISTED: i64 = 200;
 /// Payloads are large, so a search reads fewer of them.
 const MAX_PAYLOADS: i64 = 2_000;
@@ -38,7 +40,7 @@ const MAX_DONE: i64 = 1_000;
 /// How often jobs are counted by type, unless that would use more than 1/[`COUNT_SHARE`] of the time.
 const COUNT_EVERY: Duration = Duration::from_secs(2);
 const COUNT_SHARE: u32 = 200;
-/// The session is reopened this often, which also discovers new queues.
+/// The session is reopened this often, which also notices new grants and indexes.
 const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// Longest pause after a failed pass.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -47,8 +49,6 @@ pub struct SlowSampler {
     setup: Setup,
     open: Option<Opened>,
     opened_at: Instant,
-    /// Highest number of queues that have been found.
-    known: usize,
     last: HashMap<String, Backlog>,
     /// Server time of the last pass that only counted jobs by type.
     counting_took: Duration,
@@ -69,7 +69,6 @@ impl SlowSampler {
             setup,
             open: None,
             opened_at: Instant::now(),
-            known: 0,
             last: HashMap::new(),
             counting_took,
             full_rest,
@@ -126,42 +125,13 @@ impl SlowSampler {
     /// Counts the jobs by type, and reads the other figures only if `is_full`.
     async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
+        self.drop_if_tables_changed(false).await;
         if is_full && self.opened_at.elapsed() > REOPEN_AFTER {
             self.open = None;
         }
-        let asked = {
-            let (known, profiles, last) = (self.known, self.setup.profiles.clone(), self.last.clone());
-            let opened @ Opened { session, queues, .. } = self.open_session().await?;
-            let run = async {
-                let clock = server_figures::clock(session).await?;
-                opened.ensure_same_role(clock.in_recovery)?;
-                let read = |queue: &Queue| {
-                    let last = last.get(queue.name()).cloned();
-                    read_queue(session, queue.clone(), last, clock, sampling.by_type, is_full)
-                };
-                let ask = async {
-                    join!(
-                        async {
-                            if is_full {
-                                Some(vacuum_blockers::find_vacuum_blockers(session).await)
-                            } else {
-                                None
-                            }
-                        },
-                        join_all(queues.iter().map(read))
-                    )
-                };
-                let ((blockers, backlogs), pass_ms) =
-                    server_figures::measure(session, sampling.probe_timeout, ask).await;
-                if is_full {
-                    opened.ensure_same_write_access().await?;
-                    opened.ensure_same_queues(known, &profiles, false).await?;
-                }
-                Ok((blockers.map(|blockers| reading(blockers, clock.now)), backlogs, pass_ms))
-            };
-            with_deadline(run).await
-        };
-        let (blockers, mut backlogs, pass_ms) = match asked {
+        let last = self.last.clone();
+        let asked = read_queues(self.open_session().await?, &last, &sampling, is_full).await;
+        let Pass { blockers, mut backlogs, took_ms: pass_ms } = match asked {
             Ok(done) => done,
             Err(e) => {
                 self.open = None;
@@ -286,6 +256,14 @@ impl SlowSampler {
         done
     }
 
+    async fn drop_if_tables_changed(&mut self, at_once: bool) {
+        if let Some(open) = &mut self.open
+            && with_deadline(open.ensure_same_tables(&self.setup.profiles, at_once)).await.is_err()
+        {
+            self.open = None;
+        }
+    }
+
     async fn open_session(&mut self) -> Result<&Opened, QueueError> {
         if self.open.as_ref().is_some_and(|o| o.session.ended().borrow().is_some()) {
             self.open = None;
@@ -294,11 +272,12 @@ impl SlowSampler {
             Some(there) => there,
             None => {
                 self.opened_at = Instant::now();
-                let opened = timeout(OPEN_DEADLINE, open(&self.setup)).await;
-                opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?
+                let opened = timeout(OPEN_DEADLINE, open(&self.setup, &[])).await;
+                let opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
+                self.last.retain(|name, _| opened.queues.iter().any(|queue| queue.name() == name));
+                opened
             }
         };
-        self.known = self.known.max(opened.queues.len());
         Ok(self.open.insert(opened))
     }
 
@@ -307,6 +286,8 @@ impl SlowSampler {
             let message = format!("there is no queue {} here", crate::text::clean(name));
             Error::Statement(ErrorDetails::new(Some(sqlstate::UNDEFINED_TABLE), message))
         };
+        let is_new = self.open.as_ref().is_some_and(|open| open.queues.iter().all(|q| q.name() != name));
+        self.drop_if_tables_changed(is_new).await;
         let Opened { session, queues, .. } = self.open_session().await.map_err(|e| match e {
             QueueError::Pg(e) => e,
             other => Error::Statement(ErrorDetails::new(None, other)),
@@ -323,6 +304,69 @@ async fn with_deadline<T>(run: impl Future<Output = Result<T, Error>>) -> Result
 async fn wait_for_stop(stop: &mut watch::Receiver<bool>) {
     // `wait_for` returns a lock guard, which must be dropped right away.
     let _ = stop.wait_for(|stop| *stop).await;
+}
+
+struct Pass {
+    /// Read only in a full pass.
+    blockers: Option<Reading<Vec<VacuumBlocker>>>,
+    backlogs: Vec<Backlog>,
+    took_ms: f64,
+}
+
+/// Reads all queues, batch by batch. Each batch has its own deadline.
+async fn read_queues(
+    opened: &Opened,
+    last: &HashMap<String, Backlog>,
+    sampling: &Sampling,
+    is_full: bool,
+) -> Result<Pass, Error> {
+    let session = &opened.session;
+    let mut pass = Pass { blockers: None, backlogs: Vec::new(), took_ms: 0.0 };
+    for (at, batch) in opened.queues.chunks(BATCH).enumerate() {
+        let reads_server = is_full && at == 0;
+        let run = async {
+            let clock = server_figures::clock(session).await?;
+            opened.ensure_same_role(clock.in_recovery)?;
+            let read = |queue: &Queue| {
+                let last = last.get(queue.name()).cloned();
+                read_queue(session, queue.clone(), last, clock, sampling.by_type, is_full)
+            };
+            let blockers = async {
+                if reads_server { Some(vacuum_blockers::find_vacuum_blockers(session).await) } else { None }
+            };
+            let ask = async { join!(blockers, join_all(batch.iter().map(read))) };
+            let ((blockers, backlogs), took_ms) =
+                server_figures::measure(session, sampling.probe_timeout, ask).await;
+            if let Some(blockers) = blockers {
+                pass.blockers = Some(reading(blockers, clock.now));
+                opened.ensure_same_write_access().await?;
+            }
+            pass.backlogs.extend(backlogs);
+            pass.took_ms += took_ms;
+            Ok::<_, Error>(())
+        };
+        let deadline = DEADLINE + DEADLINE_PER_QUEUE * u32::try_from(batch.len()).unwrap_or(u32::MAX);
+        timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))??;
+    }
+    Ok(pass)
+}
+
+/// Reads only what findings need: the ready jobs by type, and, while jobs run, how long done jobs took.
+pub(super) async fn read_for_findings(
+    session: &Session,
+    queue: &Queue,
+    sample: &Sample,
+    limit: i64,
+) -> Backlog {
+    let now = sample.taken_at;
+    let done = async {
+        match sample.counts.running.current() {
+            Some(0) => Reading::default(),
+            _ => reading(queue.by_type(session, JobState::Done, MAX_DONE).await, now),
+        }
+    };
+    let (ready, done) = join!(queue.by_type(session, JobState::Ready, limit), done);
+    Backlog { ready: reading(ready, now), done, ..Backlog::empty(queue.name(), now) }
 }
 
 /// Reads the figures of a queue: its jobs by type, and the others only if `is_full`. Figures that fail keep their last value.

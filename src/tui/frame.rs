@@ -90,6 +90,10 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
         out.push(part(1, false, pieces));
     }
     if let Some(server) = &app.live().server {
+        if server.unlisted > 0 {
+            let text = format!("▲ list cut: {} not read", counted(server.unlisted, "queue"));
+            out.push(part(0, false, vec![ui.piece(text, Role::Warn)]));
+        }
         let is_standby = server.role == ServerRole::Standby;
         out.push(part(if is_standby { 3 } else { 7 }, false, version_and_role(ui, server)));
     }

@@ -246,14 +246,12 @@ async fn run_any(
             return Ok(Summary::default());
         }
     };
-    let mut queues = queue::open_all(&session, &setup.profiles).await?;
+    let mut queues = open_queues(&session, &setup.profiles, names, sink.as_ref()).await?;
     if let Some(name) = names.iter().find(|name| queues.iter().all(|queue| queue.name() != *name)) {
         let why = "not found; check queues in [worker] of the configuration file, and this role's rights";
         return Err(WorkerError::UnfitQueue(clean(name), why.to_owned()));
     }
-    if !names.is_empty() {
-        queues.retain(|queue| names.iter().any(|name| name == queue.name()));
-    } else if setup.profiles.iter().all(|p| p.optional) {
+    if names.is_empty() && setup.profiles.iter().all(|p| p.optional) {
         // Skip other libraries' queues. They only cause an error if the user asked for them by name.
         queues.retain(|queue| queue.profile().library.is_none());
     }
@@ -262,7 +260,11 @@ async fn run_any(
     }
     for queue in &queues {
         ensure_workable(queue, handler.as_ref(), setup.settings.keep)?;
-        session.ensure_trusted(Used::Written(&queue.profile().relation())).await?;
+    }
+    for batch in queues.chunks(queue::BATCH) {
+        let relations: Vec<String> = batch.iter().map(|queue| queue.profile().relation()).collect();
+        let checks = relations.iter().map(|relation| session.ensure_trusted(Used::Written(relation)));
+        join_all(checks).await.into_iter().collect::<Result<(), _>>()?;
     }
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
     sink.emit(Event::Note(Note { warn: false, text }));
@@ -285,6 +287,23 @@ async fn run_any(
     let run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     let summary = run.run().await;
     Ok(Summary { pruned: pruner.stop().await, ..summary })
+}
+
+/// Opens the queues with these names, or all queues if there are no names.
+async fn open_queues(
+    session: &Session,
+    profiles: &[Profile],
+    names: &[String],
+    sink: &dyn Sink,
+) -> Result<Vec<Queue>, QueueError> {
+    if !names.is_empty() {
+        return queue::open_named(session, profiles, names).await;
+    }
+    let found = queue::find_queues(session, profiles, &[]).await?;
+    if let Some(text) = crate::model::describe_unlisted(found.listing.unlisted) {
+        sink.emit(Event::Note(Note { warn: true, text }));
+    }
+    Ok(found.queues)
 }
 
 /// Checks that this handler can work on a queue, and that finished jobs can be kept for as long as configured.

@@ -149,7 +149,8 @@ async fn a_queue_that_is_missing_at_reconnect_is_found_when_it_returns() {
                 where datname = current_database() and application_name like 'pgwake/%'";
     run(&admin, ours).await;
     screen.wait("it is said", |t| t.contains("the table is gone"));
-    screen.wait("its numbers are old", |t| t.contains("numbers are stale"));
+    screen
+        .wait("the other queue is shown", |t| t.lines().next().is_some_and(|top| top.contains(" outbox ")));
     run(&admin, "alter table pgwake.away rename to jobs").await;
     screen.wait("it is found", |t| {
         let head: String = t.lines().take(3).collect();

@@ -12,6 +12,8 @@ mod support;
 mod check;
 mod evidence;
 mod intervals;
+mod many_queues;
 mod metrics;
+mod queue_changes;
 mod slow;
 mod unknown;

@@ -11,6 +11,7 @@ mod mouse;
 mod operation;
 mod overview;
 mod pictures;
+mod queues;
 mod series;
 mod sizes;
 mod tracker;

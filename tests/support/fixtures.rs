@@ -122,6 +122,7 @@ pub fn server() -> Server {
         read_only: None,
         pid: 4100,
         queues: vec![queue("jobs", "pgwake_work"), queue("outbox", "pgwake_outbox")],
+        unlisted: 0,
     }
 }
 

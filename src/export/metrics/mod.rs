@@ -84,9 +84,10 @@ impl Exporter {
         match event {
             Event::Link(Link::Up(server)) => {
                 self.queues.retain(|name, _| server.queues.iter().any(|q| q.name == *name));
-                for channel in server.queues.iter().flat_map(QueueFacts::all_channels) {
-                    self.wakes.entry(channel.to_owned()).or_default();
-                }
+                self.tracker.keep_only(&server.queues);
+                let counted =
+                    |channel: &str| (channel.to_owned(), self.wakes.get(channel).copied().unwrap_or(0));
+                self.wakes = server.queues.iter().flat_map(QueueFacts::all_channels).map(counted).collect();
                 self.server = Some(*server);
             }
             Event::Link(Link::Down(_)) => {

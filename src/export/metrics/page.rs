@@ -86,6 +86,7 @@ pub(super) fn render(x: &Exporter, mono: Duration) -> String {
     }
     if let Some(server) = x.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
+        page.put("pgwake_queues_unlisted", &[], server.unlisted as f64);
         // All samples of a pass have the same server-wide figures, so use the first.
         if let Some((_, sample)) = x.fresh(mono).next() {
             page.put_known(&[], sample, x.backlog(sample));

@@ -5,7 +5,7 @@
 
 use super::files::{LAST_GROUPED, MIGRATIONS};
 use crate::postgres::{Error, Fields, Session};
-use crate::queue::detect::OWN;
+use crate::queue::listing::OWN;
 
 /// The migration that adds the functions for workers, and revokes them from everybody.
 const CLOSES_FUNCTIONS: i32 = 9;

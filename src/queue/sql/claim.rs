@@ -248,7 +248,8 @@ impl Builder<'_> {
                  select from pgwake.pauses p where p.queue = {queue} and p.job_type in ('', n.kind)) limit {MAX_TYPES}\n\
              )\n\
              select (select count(*) from (select 1 from k cross join lateral (\n  {each}\n  ) r limit $1) c),\n       \
-             (select extract(epoch from now() - min(r.run_at))::float8 from k cross join lateral (\n  {oldest}\n  ) r), false",
+             (select extract(epoch from now() - min(r.run_at))::float8 from k cross join lateral (\n  {oldest}\n  ) r),\n       \
+             (select count(*) >= {MAX_TYPES} from k)",
             queue = quote_literal(&p.table),
             each = self.ready_of_type("1", &all, "", ""),
             oldest = self.ready_of_type(&format!("{run_at} as run_at"), &first, "", ""),

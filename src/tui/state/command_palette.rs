@@ -1,8 +1,9 @@
 //! Command palette: finds actions, queues, themes and runbooks by name, and jobs by id.
 
 use super::outcome::Outcome;
-use super::{App, Dialog, MAX_FILTER_CHARS};
+use super::{App, Dialog, MAX_FILTER_CHARS, QueueState};
 use crate::config::keys::{Action, Key};
+use crate::diagnosis::is_server_wide;
 use crate::model::Quality;
 use crate::tui::state::outcome::Item;
 
@@ -38,17 +39,35 @@ impl Palette {
         Self { entries, typed: String::new(), found, at }
     }
 
-    pub(super) fn refresh_queues(app: &mut App) {
+    /// Updates a queue's entry after a new sample.
+    pub(super) fn refresh_queue(app: &mut App, name: &str) {
         if !matches!(app.dialog, Some(Dialog::Palette(_))) {
             return;
         }
-        let current = queue_entries(app);
-        let Some(Dialog::Palette(palette)) = &mut app.dialog else { return };
-        for entry in palette.entries.iter_mut().filter(|e| matches!(e.item, Item::Queue(_))) {
-            if let Some(new) = current.iter().find(|c| c.item == entry.item) {
-                entry.help.clone_from(&new.help);
-            }
+        let queue = app.world().queues.iter().enumerate().find(|(_, queue)| queue.name == name);
+        let new = queue.map(|(at, queue)| queue_entry(app, at, queue));
+        if let (Some(new), Some(Dialog::Palette(palette))) = (new, &mut app.dialog)
+            && let Some(entry) = palette.entries.iter_mut().find(|entry| entry.item == new.item)
+        {
+            *entry = new;
         }
+    }
+
+    /// Replaces the entries of the queues, which may have come and gone. The cursor stays on its entry.
+    pub(super) fn relist_queues(app: &mut App) {
+        if !matches!(app.dialog, Some(Dialog::Palette(_))) {
+            return;
+        }
+        let queues = queue_entries(app);
+        let Some(Dialog::Palette(palette)) = &mut app.dialog else { return };
+        let is_queue = |entry: &Entry| matches!(entry.item, Item::Queue(_));
+        let Some(first) = palette.entries.iter().position(is_queue) else { return };
+        let chosen = palette.found().nth(palette.at).map(|entry| entry.name.clone());
+        palette.entries.retain(|entry| !is_queue(entry));
+        palette.entries.splice(first..first, queues);
+        palette.search();
+        let at = palette.found().position(|entry| Some(&entry.name) == chosen.as_ref());
+        palette.at = at.unwrap_or(0);
     }
 
     pub(super) fn new(app: &App) -> Self {
@@ -170,17 +189,21 @@ impl Palette {
 }
 
 fn queue_entries(app: &App) -> Vec<Entry> {
-    let facts = app.world().server.as_ref().map_or(&[][..], |s| s.queues.as_slice());
-    let entry = |(at, queue): (usize, &super::QueueState)| {
-        let relation = facts.iter().find(|f| f.name == queue.name).map_or("", |f| f.relation.as_str());
-        let ready = queue.sample.as_ref().and_then(|(s, _)| {
-            let more = if s.counts.ready.quality() == Quality::AtLeast { "≥" } else { "" };
-            s.counts.ready.current().map(|n| format!("{more}{}", crate::text::count(*n)))
-        });
-        let help = ready.map_or_else(|| relation.to_owned(), |n| format!("{n} ready · {relation}"));
-        Entry::new(Item::Queue(at), format!("queue {}", queue.name), &help)
-    };
-    app.world().queues.iter().enumerate().map(entry).collect()
+    app.world().queues.iter().enumerate().map(|(at, queue)| queue_entry(app, at, queue)).collect()
+}
+
+/// A queue's entry. It names the worst alert, so that a search for `alert` lists the queues in trouble.
+fn queue_entry(app: &App, at: usize, queue: &QueueState) -> Entry {
+    let facts = app.world.server.iter().flat_map(|server| &server.queues).find(|f| f.name == queue.name);
+    let alert = queue.alerts.firing().into_iter().find(|alert| !is_server_wide(alert));
+    let alert = alert.map(|alert| format!("alert: {}", alert.title));
+    let ready = queue.sample.as_ref().and_then(|(s, _)| {
+        let more = if s.counts.ready.quality() == Quality::AtLeast { "≥" } else { "" };
+        s.counts.ready.current().map(|n| format!("{more}{} ready", crate::text::count(*n)))
+    });
+    let help: Vec<String> =
+        [alert, ready, facts.map(|f| f.relation.clone())].into_iter().flatten().collect();
+    Entry::new(Item::Queue(at), format!("queue {}", queue.name), &help.join(" · "))
 }
 
 /// Rates how well a word matches an entry. 0 is best, `None` is no match.

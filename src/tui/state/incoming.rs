@@ -16,9 +16,6 @@ pub(super) fn on_link(world: &mut World, link: Link, now: Now) {
     };
     match link {
         Link::Up(server) => {
-            for facts in &server.queues {
-                world.queue_or_insert(&facts.name);
-            }
             world.server = Some(*server);
             world.link = LinkState::Up;
         }

@@ -20,6 +20,7 @@ mod navigation;
 pub mod operation_popup;
 pub mod outcome;
 pub mod playback;
+mod queues;
 mod rows;
 pub mod selection;
 pub mod sessions;
@@ -98,6 +99,10 @@ pub struct App {
     frozen: Option<Box<(World, Now)>>,
     past: Past,
     current: usize,
+    /// The queue that was shown when its table disappeared. It's shown again if it returns before the user picks another.
+    awaited: Option<QueueFacts>,
+    /// The queue that the sampler was last asked to read between passes.
+    announced: Option<String>,
     screen: Screen,
     size: (u16, u16),
     dialog: Option<Dialog>,

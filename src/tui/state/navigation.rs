@@ -184,6 +184,7 @@ pub(super) fn next_queue(app: &mut App, now: Now) {
 
 pub(super) fn show_queue(app: &mut App, at: usize) {
     app.current = at.min(app.world().queues.len().saturating_sub(1));
+    app.awaited = None;
     app.only_holder = None;
     app.jobs = None;
     app.lists = Default::default();

@@ -1,6 +1,6 @@
 //! Steps back and forward in time, and restores the data of a past moment.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,6 +47,11 @@ impl Past {
     pub(super) fn keep_backlog(&mut self, backlog: &Backlog, now: Now) {
         let history = self.backlogs.entry(backlog.queue.clone()).or_default();
         history.push(backlog, now.mono, now.wall, &mut self.scratch);
+    }
+
+    pub(super) fn forget(&mut self, queues: &HashSet<String>) {
+        self.samples.retain(|name, _| !queues.contains(name));
+        self.backlogs.retain(|name, _| !queues.contains(name));
     }
 
     pub fn bytes(&self) -> usize {

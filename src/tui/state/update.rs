@@ -12,11 +12,14 @@ use super::navigation::{
     show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze, toggle_slow_motion,
 };
 use super::outcome::{Item, Outcome};
+use super::queues::{announce_shown, follow_queues};
 use super::time::step_in_time;
 use super::{App, JobsView, Msg, QueueState, Screen, start_operation};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::{Level, Phase};
-use crate::model::{ActionEvent, Embedded, Ending, Event, Fault, Guide, Intent, JobAction, Now, Operation};
+use crate::model::{
+    ActionEvent, Embedded, Ending, Event, Fault, Guide, Intent, JobAction, Link, Now, Operation,
+};
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
 /// Handles one message. The caller carries out the returned intents.
@@ -27,6 +30,7 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     if on != was_watching {
         intents.push(Intent::Watch { on });
     }
+    intents.extend(announce_shown(app));
     intents
 }
 
@@ -65,6 +69,14 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
 }
 
 fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
+    let about = match &event {
+        Event::Sample(sample) => Some(&sample.queue),
+        Event::Backlog(backlog) => Some(&backlog.queue),
+        _ => None,
+    };
+    if about.is_some_and(|queue| app.world.gone.contains(queue)) {
+        return Vec::new();
+    }
     let is_sample = matches!(event, Event::Sample(_));
     let mut ask = None;
     // no need to check for missing samples when a sample has just arrived
@@ -74,7 +86,11 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
     match event {
         Event::Link(link) => {
             let first = world.server.is_none();
-            on_link(world, link, now);
+            if let Link::Up(server) = &link {
+                follow_queues(app, &server.queues, now);
+            }
+            on_link(&mut app.world, link, now);
+            Palette::relist_queues(app);
             // with many queues, let the user pick one first
             if first && app.world.queues.len() > FEW && app.dialog.is_none() {
                 app.dialog = Some(Dialog::Palette(Palette::of_queues(app)));
@@ -84,8 +100,9 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Sample(sample) => {
             intents.extend(on_alerts(app, &sample, now));
             app.past.keep_sample(&app.world, &sample, now);
+            let name = sample.queue.clone();
             on_sample(&mut app.world, *sample, now);
-            Palette::refresh_queues(app);
+            Palette::refresh_queue(app, &name);
         }
         Event::Wake(wake) => world.count_wakeups(&wake, now),
         Event::Moments(moments) => {
@@ -146,9 +163,15 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
 impl App {
     /// Replaces the data with the data from `other`. Keeps the current screen and selection.
     pub(super) fn replace_data(&mut self, other: App) {
+        let shown = self.queue().map(|queue| queue.name.clone());
         self.world = other.world;
         self.notice = other.notice;
         self.frozen = None;
+        match self.world.queues.iter().position(|queue| Some(&queue.name) == shown.as_ref()) {
+            Some(at) => self.current = at,
+            None => super::navigation::show_queue(self, other.current),
+        }
+        Palette::relist_queues(self);
         arrange_lists(self);
     }
 }

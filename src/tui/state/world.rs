@@ -1,6 +1,6 @@
 //! Everything known about the server, its queues and the worker in this dashboard.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::timeline::Steps;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, QueueAlerts};
 use crate::model::{
-    Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, Role, Sample, Server, Wake,
+    Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, QueueFacts, Role, Sample, Server, Wake,
 };
 
 #[derive(Clone, Debug, Default)]
@@ -84,12 +84,14 @@ pub struct World {
     pub server: Option<Server>,
     pub link: LinkState,
     pub listen: ListenState,
-    /// Channels that pgwake listens on. Doesn't cover queues that were added after LISTEN started.
+    /// Channels that pgwake listens on.
     pub(super) channels: Vec<String>,
     pub worker: Embedded,
     /// The queues that were confirmed when the worker was last started.
     pub(super) worker_queues: Vec<String>,
     pub queues: Vec<QueueState>,
+    /// Names of the queues that have disappeared. Their figures may still be on the way.
+    pub(super) gone: HashSet<String>,
     pub log: Log,
     /// Demo only: the panel that explains the current lesson or injected fault, and when it opened (monotonic).
     pub guide: Option<(Guide, Duration)>,
@@ -109,6 +111,17 @@ impl World {
             }
         };
         &mut self.queues[at]
+    }
+
+    /// Keeps exactly these queues, in this order.
+    pub(super) fn set_queues(&mut self, listed: &[QueueFacts]) {
+        let mut known: HashMap<String, QueueState> =
+            self.queues.drain(..).map(|q| (q.name.clone(), q)).collect();
+        let state =
+            |facts: &QueueFacts| known.remove(&facts.name).unwrap_or_else(|| QueueState::new(&facts.name));
+        self.queues = listed.iter().map(state).collect();
+        self.gone.extend(known.into_keys());
+        listed.iter().for_each(|facts| _ = self.gone.remove(&facts.name));
     }
 
     pub(super) fn listens_to(&self, queue: &str) -> bool {

@@ -4,9 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::rows::{Rows, draw_popup, key_hints};
-use crate::text::{fit, width};
+use crate::text::{fit, fit_middle, width};
 use crate::tui::paint::shorten;
 use crate::tui::state::command_palette::Palette;
+use crate::tui::state::outcome::Item;
 use crate::tui::{Role, Ui};
 
 const NAME: usize = 24;
@@ -24,15 +25,19 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, palette: &Palette) 
     let found = palette.found().count();
     let top = palette.at().saturating_sub(room - 1).min(found.saturating_sub(room));
     let key_cells = palette.found().map(|e| width(&e.keys)).max().unwrap_or(0).clamp(4, 14);
-    let help_cells = cells.saturating_sub(NAME + key_cells + 4);
+    // Names of queues often differ only at the end.
+    let queues = palette.found().filter(|e| matches!(e.item, Item::Queue(_)));
+    let name_cells = queues.map(|e| width(&e.name)).max().unwrap_or(0).min(cells / 2).max(NAME);
+    let help_cells = cells.saturating_sub(name_cells + key_cells + 4);
     for (i, entry) in palette.found().enumerate().skip(top).take(room) {
         let chosen = i == palette.at();
         let ground = if chosen { ui.style(Role::Selection) } else { ui.style(Role::Text) };
         let refusal = entry.refusal.as_ref().map(|why| format!("not now: {why}"));
         let help = refusal.unwrap_or_else(|| entry.help.clone());
+        let fit_name = if matches!(entry.item, Item::Queue(_)) { fit_middle } else { fit };
         rows.push(vec![
             ui.piece(if chosen { "▶ " } else { "  " }, Role::Accent),
-            (format!("{} ", fit(&entry.name, NAME)), ground.patch(ui.style(Role::Text))),
+            (format!("{} ", fit_name(&entry.name, name_cells)), ground.patch(ui.style(Role::Text))),
             (format!("{} ", fit(&help, help_cells)), ground.patch(ui.style(Role::Dim))),
             (fit(&entry.keys, key_cells), ground.patch(ui.style(Role::Key))),
         ]);

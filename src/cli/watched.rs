@@ -1,0 +1,143 @@
+//! Samples the queues a few times, so that `status` and `check` know their rates.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
+use tokio::try_join;
+
+use super::{Connect, Failure, connect_sampler, settings};
+use crate::diagnosis::Tracker;
+use crate::model::{Event, Sample};
+use crate::postgres::{Error, ListenConfig, ListenState, Listener};
+use crate::queue;
+use crate::sampler::{Sampler, Setup, SlowSampler};
+
+/// Interval between the first three samples. It takes two intervals to detect that jobs arrive without wake-ups.
+const BETWEEN_SAMPLES: Duration = Duration::from_millis(750);
+
+/// How long to wait for the LISTEN session. Connecting takes many round trips, which is slow to a distant server.
+const LISTEN_WITHIN: Duration = Duration::from_secs(5);
+
+/// How often one sample starts again because the queues have changed.
+const MAX_REOPENS: usize = 3;
+
+/// Number of wake-ups per channel.
+type Heard = HashMap<String, u64>;
+
+pub(super) struct Watched {
+    pub(super) sampler: Sampler,
+    listener: Listener,
+    /// Whether the listener was connected at the last sample.
+    is_listening: bool,
+    heard: Arc<Mutex<Heard>>,
+    last_sample: Instant,
+    /// How long the last sample took.
+    took: Duration,
+    pub(super) samples: Vec<Sample>,
+    pub(super) tracker: Tracker,
+}
+
+impl Watched {
+    /// Reads all figures. Also returns the sampler that reads the expensive ones.
+    pub(super) async fn in_full(connect: &Connect, setup: Setup) -> Result<(Self, SlowSampler), Failure> {
+        let mut slow = SlowSampler::new(setup.clone());
+        let backlogs = async { Ok(slow.pass().await.unwrap_or_default()) };
+        let (sampler, backlogs) = try_join!(connect_sampler(setup.clone()), backlogs)?;
+        let mut watched = Self::new(connect, &setup, sampler).await?;
+        backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
+        watched.measure_rates(None).await?;
+        Ok((watched, slow))
+    }
+
+    /// Starts to listen, and takes the first sample.
+    pub(super) async fn new(connect: &Connect, setup: &Setup, sampler: Sampler) -> Result<Self, Failure> {
+        let fallback_s = settings::load(connect)?.settings.worker.fallback.as_secs_f64();
+        let channels = queue::channels(sampler.queues());
+        let config = ListenConfig::new(setup.conninfo.clone(), channels).map_err(Failure::failed)?;
+        let heard: Arc<Mutex<Heard>> = Arc::default();
+        let counts = heard.clone();
+        let count = move |event| {
+            if let Event::Wake(wake) = event {
+                *counts.lock().entry(wake.channel).or_default() += wake.count;
+            }
+        };
+        let listener = Listener::follow(config, sampler.channels(), Arc::new(count));
+        // Wait for the listener: wake-ups between two samples count only if it was connected at both.
+        let mut state = listener.state();
+        let connected = state.wait_for(|state| !matches!(state, ListenState::Starting));
+        let _ = timeout(LISTEN_WITHIN, connected).await;
+        let mut watched = Self {
+            sampler,
+            listener,
+            is_listening: false,
+            heard,
+            last_sample: Instant::now(),
+            took: Duration::ZERO,
+            samples: Vec::new(),
+            tracker: Tracker::new(setup.thresholds, fallback_s),
+        };
+        watched.sample().await?;
+        Ok(watched)
+    }
+
+    /// Takes two more samples, or only one if the other might not be done by `deadline`.
+    pub(super) async fn measure_rates(&mut self, deadline: Option<Instant>) -> Result<(), Failure> {
+        // A pass over many queues takes so long that each queue's samples are far enough apart without a pause.
+        let has_many = self.samples.len() > queue::BATCH;
+        let pause = |took| if has_many { BETWEEN_SAMPLES.saturating_sub(took) } else { BETWEEN_SAMPLES };
+        sleep(pause(self.took)).await;
+        self.sample().await?;
+        if deadline.is_none_or(|deadline| Instant::now() + pause(self.took) + self.took * 2 < deadline) {
+            sleep(pause(self.took)).await;
+            self.sample().await?;
+        }
+        Ok(())
+    }
+
+    /// Opens the queues again if some have come or gone.
+    pub(super) async fn follow_queues(&mut self) -> Result<(), Failure> {
+        match self.sampler.ensure_same_tables().await {
+            Err(Error::Changed(_)) => self.reopen().await,
+            other => Ok(other?),
+        }
+    }
+
+    async fn reopen(&mut self) -> Result<(), Failure> {
+        self.sampler.reopen().await?;
+        self.tracker.keep_only(&self.sampler.server().queues);
+        Ok(())
+    }
+
+    pub(super) async fn sample(&mut self) -> Result<(), Failure> {
+        let began = Instant::now();
+        let mut read = self.sampler.sample().await;
+        for _ in 0..MAX_REOPENS {
+            if !matches!(read, Err(Error::Changed(_))) {
+                break;
+            }
+            self.reopen().await?;
+            read = self.sampler.sample().await;
+        }
+        (self.samples, self.took) = (read?, began.elapsed());
+        let seconds = std::mem::replace(&mut self.last_sample, Instant::now()).elapsed().as_secs_f64();
+        let heard = self.heard_since_last_sample();
+        for (sample, queue) in self.samples.iter().zip(&self.sampler.server().queues) {
+            let count = |heard: &Heard| {
+                queue.all_channels().filter_map(|c| heard.get(c)).sum::<u64>() as f64 / seconds
+            };
+            drop(self.tracker.observe(sample, heard.as_ref().map(count)));
+        }
+        Ok(())
+    }
+
+    /// `None` unless the listener was connected at both this sample and the previous sample.
+    fn heard_since_last_sample(&mut self) -> Option<Heard> {
+        let heard = std::mem::take(&mut *self.heard.lock());
+        let is_up = matches!(*self.listener.state().borrow(), ListenState::Up { .. });
+        let was_up = std::mem::replace(&mut self.is_listening, is_up);
+        (is_up && was_up).then_some(heard)
+    }
+}

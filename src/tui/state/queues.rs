@@ -1,0 +1,61 @@
+//! Follows the list of queues: drops those that are gone, and keeps the selection on the same queue.
+
+use super::navigation::show_queue;
+use super::{App, Dialog, arrange_lists, notice};
+use crate::model::{Intent, Now, QueueFacts};
+
+/// With more queues than this, a pass over all of them may be too rare for the one on the screen.
+const MANY: usize = 20;
+
+/// Asks the sampler to keep the shown queue fresh, if there are many and another one is shown.
+pub(super) fn announce_shown(app: &mut App) -> Option<Intent> {
+    let is_needed = app.world.queues.len() > MANY && app.playing.is_none();
+    let shown = app.queue().filter(|_| is_needed).map(|queue| &queue.name);
+    if shown == app.announced.as_ref() {
+        return None;
+    }
+    app.announced = shown.cloned();
+    Some(Intent::Show { queue: app.announced.clone() })
+}
+
+/// Makes the dashboard's queues match the server's list. Call it before the new server is stored.
+pub(super) fn follow_queues(app: &mut App, listed: &[QueueFacts], now: Now) {
+    if app.world.queues.iter().map(|q| &q.name).eq(listed.iter().map(|q| &q.name)) {
+        return;
+    }
+    let shown = app.facts().cloned();
+    app.world.set_queues(listed);
+    if let Some(frozen) = &mut app.frozen {
+        frozen.0.set_queues(listed);
+    }
+    app.past.forget(&app.world.gone);
+    if let Some(shown) = shown {
+        move_selection(app, shown, listed, now);
+    }
+    arrange_lists(app);
+}
+
+fn move_selection(app: &mut App, shown: QueueFacts, listed: &[QueueFacts], now: Now) {
+    let place = |queue: &QueueFacts| {
+        let renamed = || listed.iter().position(|q| q.relation == queue.relation);
+        listed.iter().position(|q| q.name == queue.name).or_else(renamed)
+    };
+    // Don't pull the screen away from under a dialog.
+    let returned = app.awaited.as_ref().filter(|_| app.dialog.is_none()).and_then(place);
+    let (at, text, awaited) = match (returned, place(&shown)) {
+        (Some(at), _) => (at, format!("{} is back", listed[at].name), None),
+        (None, Some(at)) if listed[at].name == shown.name => return app.current = at,
+        (None, Some(at)) => (at, format!("{} is now called {}", shown.name, listed[at].name), None),
+        (None, None) => {
+            let at = app.current.min(listed.len().saturating_sub(1));
+            let next = listed.get(at).map_or("no queue", |queue| &queue.name);
+            let text = format!("{}: the table is gone; showing {next}", shown.name);
+            (at, text, app.awaited.take().or(Some(shown)))
+        }
+    };
+    // An operation names its queue, and its result must stay visible. Other dialogs would describe the wrong queue.
+    app.dialog.take_if(|d| !matches!(d, Dialog::Operation(_) | Dialog::Palette(_) | Dialog::Help { .. }));
+    show_queue(app, at);
+    app.awaited = awaited;
+    notice(app, text, now);
+}
