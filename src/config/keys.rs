@@ -267,7 +267,7 @@ pub const KEYS: &[Binding] = &[
         Scope::Jobs,
         &[Key::Char('x')],
         ("give up", 2),
-        "mark the selected ready or scheduled job as failed (asks first)",
+        "give up the selected waiting job, so that it doesn't run (asks first)",
     ),
     binding(
         Action::Job(JobAction::RunNow),

@@ -68,7 +68,7 @@ pub(super) async fn left_out(
     action: JobAction,
     only: &JobMatch,
 ) -> Result<Option<String>, Error> {
-    const HOW: &str = "to include them, retry them by id or use pgwake job retry --cancelled";
+    const HOW: &str = "to include them, retry them by id, or add --cancelled to pgwake job retry";
     if action != JobAction::Retry {
         return Ok(None);
     }

@@ -1,7 +1,7 @@
 //! Claims due jobs: one short statement gives up to N of them a lease.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
@@ -263,10 +263,18 @@ impl Queue {
         session: &Session,
         request: &ClaimRequest,
     ) -> Result<Claim, Error> {
-        let refused = self.inner.refused.ids();
-        let skipped = request.which.skipped_ids(&refused);
+        let (postponed, now) = (&self.inner.postponed, Instant::now());
+        if postponed.rest(now).is_some() {
+            return Ok(Claim::default());
+        }
+        let held_back = self.held_back_ids();
+        let skipped = request.which.skipped_ids(&held_back);
         let (types, is_typed) = request.which.types();
-        let args = request.args(&skipped, &types);
+        let mut args = request.args(&skipped, &types);
+        let looks_for_postponed = request.due.is_empty() && postponed.has_due_job(now);
+        if looks_for_postponed {
+            args[3] = Arg::Float(Mark::HEAD.0);
+        }
         let sql = &self.inner.sql;
         let claim = match (request.due.is_empty(), request.only_waiting, is_typed) {
             (false, _, false) => &sql.claim_due_at,
@@ -287,6 +295,9 @@ impl Queue {
             Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, &args, &skipped, e).await?,
             claimed => claimed?,
         };
+        if looks_for_postponed && claim.jobs.len() < request.limit {
+            postponed.forget_due(now);
+        }
         claim.jobs.iter_mut().for_each(|job| job.lease = request.lease);
         Ok(claim)
     }
@@ -367,8 +378,8 @@ impl Queue {
         which: &JobFilter,
         only_waiting: bool,
     ) -> Result<NextDue, Error> {
-        let refused = self.inner.refused.ids();
-        let skipped = which.skipped_ids(&refused);
+        let held_back = self.held_back_ids();
+        let skipped = which.skipped_ids(&held_back);
         let (types, is_typed) = which.types();
         let sql = &self.inner.sql;
         let sql = match (only_waiting, is_typed) {
@@ -380,11 +391,12 @@ impl Queue {
         let small = Arg::Int(which.only_small.into());
         let args = [Arg::Float(from.0), Arg::Texts(&skipped), Arg::Texts(&types), small];
         let lines = session.query_prepared(sql, &args).await?;
-        Ok(match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {
+        let in_table = match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {
             None => NextDue::Nothing,
             Some(seconds) if seconds <= 0.0 => NextDue::DueNow,
             Some(seconds) => NextDue::In(Duration::from_secs_f64(seconds.min(86_400.0))),
-        })
+        };
+        Ok(self.inner.postponed.next_due(in_table, Instant::now()))
     }
 }
 

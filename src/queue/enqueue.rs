@@ -19,12 +19,21 @@ pub struct NewJob {
 impl Queue {
     /// Adds all jobs or none, and sends one wake-up. Returns their ids in order.
     pub async fn enqueue(&self, session: &Session, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
+        self.ensure_delays_fit(jobs)?;
         add(session, &self.inner.sql.enqueue, jobs).await
     }
 
     /// Adds all jobs or none without a wake-up, like a producer that forgot to notify. Only a fallback scan finds them.
     pub async fn enqueue_quiet(&self, session: &Session, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
+        self.ensure_delays_fit(jobs)?;
         add(session, &self.inner.sql.enqueue_quiet, jobs).await
+    }
+
+    fn ensure_delays_fit(&self, jobs: &[NewJob]) -> Result<(), Error> {
+        match self.profile().why_run_at_is_fixed().filter(|_| jobs.iter().any(|job| job.run_at.is_some())) {
+            Some(why) => Err(Error::NotApplicable(format!("can't delay a job: {why}"))),
+            None => Ok(()),
+        }
     }
 
     /// Sends one wake-up. `false` if that isn't possible: see [`Queue::wake_refusal`].

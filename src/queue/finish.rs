@@ -2,7 +2,7 @@
 //! over is left unchanged and reported as lost.
 
 use std::collections::HashSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::Queue;
 use crate::model::ErrorDetails;
@@ -88,7 +88,28 @@ impl Queue {
         self.record_failures(session, &self.inner.sql.defer, claims).await
     }
 
+    /// Records failures. If the table can't store their delays, this worker remembers them.
     async fn record_failures(
+        &self,
+        session: &Session,
+        sql: &str,
+        failures: &[Failure],
+    ) -> Result<Finished, Error> {
+        if !self.profile().has_fixed_run_at() {
+            return self.write_failures(session, sql, failures).await;
+        }
+        // The delays come first, because a claim on another session sees the jobs as soon as they're written.
+        let postponed = &self.inner.postponed;
+        let postpone = || failures.iter().for_each(|job| postponed.add(&job.id, job.delay, Instant::now()));
+        postpone();
+        let finished = self.write_failures(session, sql, failures).await?;
+        // A short delay may have ended during the write, and been forgotten before its job was ready.
+        postpone();
+        finished.gave_up.iter().chain(&finished.lost).for_each(|id| postponed.forget(id));
+        Ok(finished)
+    }
+
+    async fn write_failures(
         &self,
         session: &Session,
         sql: &str,

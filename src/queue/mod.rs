@@ -21,6 +21,7 @@ mod migrate;
 mod missing_indexes;
 mod open;
 mod pauses;
+mod postponed;
 pub mod profile;
 mod prune;
 mod read;
@@ -115,6 +116,7 @@ struct Inner {
     sequence: Option<String>,
     missing: MissingFigures,
     refused: unclaimable::Refused,
+    postponed: postponed::Postponed,
 }
 
 pub fn channels(queues: &[Queue]) -> Vec<String> {

@@ -293,6 +293,7 @@ impl Queue {
             sequence,
             missing,
             refused: Default::default(),
+            postponed: Default::default(),
         };
         Ok(Self { inner: std::sync::Arc::new(inner), read_from: ReadFrom::default() })
     }

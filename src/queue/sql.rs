@@ -191,8 +191,9 @@ impl Builder<'_> {
         format!("{}::{}", quote_literal(value), self.types.status)
     }
 
+    /// An item of a SET list. `None` if there's no such column, or if it records when the job was created.
     fn set(&self, column: Option<&String>, value: &str) -> Option<String> {
-        column.map(|c| format!("{} = {value}", quote_ident(c)))
+        column.filter(|c| !self.p.records_creation(c)).map(|c| format!("{} = {value}", quote_ident(c)))
     }
 
     fn text_or_null(&self, column: Option<&String>, cast: &str) -> String {

@@ -110,6 +110,7 @@ const READY: &str = "ready pending queued available todo new waiting created ope
 const RUNNING: &str = "running processing in_progress active executing doing claimed locked picked started";
 const DONE: &str = "done completed complete succeeded success finished sent processed published";
 const FAILED: &str = "failed dead error errored discarded gave_up cancelled canceled";
+const CANCELLED: &str = "cancelled canceled aborted revoked";
 
 /// Optional keys of `[columns]`, with common names for such columns.
 const OPTIONAL: &[(&str, &str)] = &[
@@ -204,6 +205,9 @@ impl TableShape {
         for (key, column) in columns {
             if *key == "run_at" && no_run_at {
                 out.push_str("# No column for a start time was found, so jobs run in order of creation.\n");
+                out.push_str(
+                    "# pgwake never changes this column, so the table can't hold a back-off or a delay.\n",
+                );
             }
             out.push_str(&format!("{key} = {}\n", text(column)));
         }
@@ -231,6 +235,11 @@ impl TableShape {
                 out.push_str(&format!("# {state} = \"\"\n"));
                 missing.push(format!("the value of the state column that means {state} (states.{state})"));
             }
+        }
+        let cancelled =
+            CANCELLED.split(' ').find_map(|w| left.iter().position(|v| v.eq_ignore_ascii_case(w)));
+        if let Some(at) = cancelled {
+            out.push_str(&format!("cancelled = {}\n", text(left.remove(at))));
         }
         if !left.is_empty() {
             out.push_str(&format!("# other values of the state column: {}\n", clean(&left.join(", "))));

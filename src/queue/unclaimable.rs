@@ -40,9 +40,22 @@ impl Queue {
         self.inner.refused.ids().len()
     }
 
-    /// Lets claims try the refused ids again, because they may belong to other jobs by now.
+    /// Lets claims try the refused and the postponed ids again, because they may belong to other jobs by now.
     pub(crate) fn forget_refused(&self) {
         self.inner.refused.0.lock().clear();
+        self.inner.postponed.forget_all();
+    }
+
+    /// Number of ready jobs that this worker skips until their back-off ends.
+    pub(crate) fn postponed_jobs(&self) -> u64 {
+        self.inner.postponed.ids(Instant::now()).len() as u64
+    }
+
+    /// The refused and the postponed jobs, which every claim skips.
+    pub(super) fn held_back_ids(&self) -> Vec<String> {
+        let mut ids = self.inner.refused.ids();
+        ids.extend(self.inner.postponed.ids(Instant::now()));
+        ids
     }
 
     /// Claims jobs one at a time after a bad row made a batch claim fail. `pick` selects the candidate ids, and `args`

@@ -177,7 +177,7 @@ const MOST_COUNTED: i64 = 10_000;
 async fn count_due(session: &Session, queue: &Queue) -> Result<(u64, bool), Error> {
     let counts = queue.counts(session, MOST_COUNTED).await?;
     let (ready, expired) = (counts.ready.unwrap_or_default(), counts.expired.unwrap_or_default());
-    Ok((ready.0 + expired.0, ready.1 || expired.1))
+    Ok((ready.0.saturating_sub(queue.postponed_jobs()) + expired.0, ready.1 || expired.1))
 }
 
 /// Names the database, its due jobs and the worker's types, so that nobody works on production by accident.

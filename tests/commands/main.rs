@@ -9,8 +9,10 @@ mod program;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod cancelled;
 mod cli;
 mod copied_schemas;
+mod creation_time;
 mod doctor;
 mod doctor_fixes;
 mod doctor_queues;

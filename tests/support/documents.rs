@@ -81,7 +81,7 @@ pub fn libraries() -> String {
          * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
          \"read\" means that the statement was only compared with the library's source, and the preview says so. \
          \"—\" means that the action isn't offered.\n\
-         * **Cancelled jobs** are counted apart from failed ones. They're retried only by id, or with `job retry --cancelled`.\n\
+         * **Cancelled jobs** are counted apart from failed ones. They're retried only by id, or with `job retry --all --cancelled`.\n\
          * **Blocked jobs** wait for something other than time. Run now doesn't start them.\n\
          * **Wake-ups**: pgwake counts them.\n\
          * **Indexes**: pgwake runs no slow query on a large table. It shows `—` instead of the number, and the index that would \

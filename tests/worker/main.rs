@@ -14,6 +14,7 @@ use tokio::sync::Mutex;
 mod basics;
 mod commands;
 mod crashes;
+mod creation_time;
 mod far_away;
 mod faults;
 mod leases;

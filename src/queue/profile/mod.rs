@@ -8,6 +8,7 @@
 
 mod action;
 mod builtin;
+mod creation;
 mod expr;
 mod library;
 mod only_if;
@@ -114,7 +115,7 @@ impl Profile {
         if self.library.is_some() {
             return Vec::new();
         }
-        self.columns_except(&[
+        let mut columns = self.columns_except(&[
             "id",
             "run_at_unset",
             "created_at",
@@ -123,7 +124,9 @@ impl Profile {
             "key",
             "idempotency_key",
             "started_at",
-        ])
+        ]);
+        columns.retain(|column| !self.records_creation(column));
+        columns
     }
 
     fn columns_except(&self, keys: &[&str]) -> Vec<String> {

@@ -37,7 +37,7 @@ impl Builder<'_> {
         values.push(
             if c.run_at_unset.is_some() { "n.run_at" } else { "coalesce(n.run_at, now())" }.to_owned(),
         );
-        if let Some(created) = &c.created_at {
+        if let Some(created) = c.created_at.as_ref().filter(|created| **created != c.run_at) {
             columns.push(quote_ident(created));
             values.push("now()".to_owned());
         }

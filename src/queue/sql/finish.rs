@@ -120,11 +120,11 @@ impl Builder<'_> {
             };
             set.push(format!("{} = {next}", quote_ident(attempts)));
         }
-        set.push(format!(
-            "{} = case when {last} then {} else now() + make_interval(secs => f.delay) end",
-            quote_ident(&c.run_at),
+        let due = format!(
+            "case when {last} then {} else now() + make_interval(secs => f.delay) end",
             p.t(&c.run_at)
-        ));
+        );
+        set.extend(self.set(Some(&c.run_at), &due));
         set.extend(self.set(c.last_error.as_ref(), "f.error"));
         set.extend(self.set(c.finished_at.as_ref(), &format!("case when {last} then now() end")));
         let gave_up = format!("{} = {}", p.status(), quote_literal(&p.states.failed));
@@ -160,11 +160,11 @@ impl Builder<'_> {
         }
         set.push(format!("{} = {status}", quote_ident(&c.status)));
         // Without a delay, the job keeps its place in the due order.
-        set.push(format!(
-            "{} = case when f.delay > 0 then now() + make_interval(secs => f.delay) else {} end",
-            quote_ident(&c.run_at),
+        let due = format!(
+            "case when f.delay > 0 then now() + make_interval(secs => f.delay) else {} end",
             p.t(&c.run_at)
-        ));
+        );
+        set.extend(self.set(Some(&c.run_at), &due));
         set.extend(self.set(c.last_error.as_ref(), "f.error"));
         self.fenced(&self.update(&set), "", FAILURES, &gave_up)
     }

@@ -8,7 +8,7 @@ use super::library::lockers_of;
 use super::{Builder, MAX_ATTEMPTS};
 use crate::model::{JobAction, JobState};
 use crate::queue::profile::{ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
-use crate::text::{quote_ident, quote_literal};
+use crate::text::{clean, quote_ident, quote_literal};
 
 /// Number of characters of the previous error that are kept when an operator gives up on a job.
 const BEFORE: u32 = 2000;
@@ -90,6 +90,7 @@ impl Builder<'_> {
             (JobAction::Release, _) if c.locked_until.is_none() => {
                 Some("this table has no leases".to_owned())
             }
+            (JobAction::RunNow, _) if self.p.has_fixed_run_at() => self.p.why_run_at_is_fixed(),
             (JobAction::Release, _) | (_, None) => None,
             (_, Some((_, same))) => Some(format!(
                 "profile {} has the same state for failed and {same} jobs, so pgwake can't distinguish them",
@@ -112,12 +113,12 @@ impl Builder<'_> {
             }
             JobAction::RunNow => "It becomes due now. A worker runs it when its turn comes.",
         };
-        ActionSql {
-            set: Some(self.set_list(action)),
-            effect: Some(effect.to_owned()),
-            refuse,
-            ..ActionSql::default()
+        let mut effect = effect.to_owned();
+        if self.p.has_fixed_run_at() && matches!(action, JobAction::Release | JobAction::Retry) {
+            let column = clean(&c.run_at);
+            effect += &format!(" The column {column} isn't changed, so the job goes ahead of newer ones.");
         }
+        ActionSql { set: Some(self.set_list(action)), effect: Some(effect), refuse, ..ActionSql::default() }
     }
 
     /// The SET list of an action. $6 operator, $7 reason.
@@ -125,13 +126,13 @@ impl Builder<'_> {
         let p = self.p;
         let c = &p.columns;
         let status = |state: &str| format!("{} = {}", quote_ident(&c.status), self.state(state));
-        let due_now = format!("{} = now()", quote_ident(&c.run_at));
+        let due_now = self.set(Some(&c.run_at), "now()");
         let mut set = if action == JobAction::RunNow { Vec::new() } else { p.clear_lease() };
         match action {
             JobAction::Release => {
                 set.push(status(&p.states.ready));
                 if !p.keeps_place() {
-                    set.push(due_now);
+                    set.extend(due_now);
                 }
                 if let (Some(expiries), Some(until)) = (&c.expiries, &c.locked_until) {
                     let over = format!("coalesce({} <= now(), false)::int", p.t(until));
@@ -139,7 +140,8 @@ impl Builder<'_> {
                 }
             }
             JobAction::Retry => {
-                set.extend([status(&p.states.ready), due_now]);
+                set.push(status(&p.states.ready));
+                set.extend(due_now);
                 // Allow one more attempt instead of resetting the count. If holder and attempt number act as the
                 // fencing token, a reused number would let a late worker finish the new run.
                 if let (Some(attempts), Some(max)) = (&c.attempts, &c.max_attempts) {
@@ -165,7 +167,7 @@ impl Builder<'_> {
                 }
                 set.extend(self.set(c.finished_at.as_ref(), "now()"));
             }
-            JobAction::RunNow => set.push(due_now),
+            JobAction::RunNow => set.extend(due_now),
         }
         set.join(", ")
     }

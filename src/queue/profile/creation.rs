@@ -1,0 +1,32 @@
+//! Recognizes the column that records when a job was created. It belongs to the application, so no update writes it.
+
+use super::Profile;
+use crate::text::clean;
+
+/// Names that mean the time of creation, in lower case and without underscores.
+const CREATED: &str = "created createdat createdon createdtime createddate createtime createdate creationtime \
+                       creationdate datecreated timecreated";
+/// Names that mean the time of creation unless the profile names another column for that.
+const ADDED: &str = "insertedat insertedon inserted enqueuedat enqueuedon queuedat addedat";
+
+impl Profile {
+    pub(crate) fn records_creation(&self, column: &str) -> bool {
+        let plain = column.replace('_', "").to_lowercase();
+        let is_among = |names: &str| names.split(' ').any(|name| name == plain);
+        let is_named =
+            self.columns.created_at.as_ref().map_or_else(|| is_among(ADDED), |name| name == column);
+        is_named || is_among(CREATED)
+    }
+
+    /// Whether the due time is the time of creation, so that it never changes.
+    pub(crate) fn has_fixed_run_at(&self) -> bool {
+        self.library.is_none() && self.records_creation(&self.columns.run_at)
+    }
+
+    /// The reason for refusing to set a due time. `None` if it may be set.
+    pub(crate) fn why_run_at_is_fixed(&self) -> Option<String> {
+        let column = clean(&self.columns.run_at);
+        self.has_fixed_run_at()
+            .then(|| format!("the due time is the column {column}, which records when a job was created"))
+    }
+}
