@@ -29,17 +29,16 @@ pub struct CheckArgs {
     pub timeout: Duration,
 }
 
+/// Share of the time after the first sample that further samples may use. The rest is for judging them.
+const SHARE_FOR_RATES: f64 = 0.95;
+
 pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
     let mut unlisted = 0;
     let checked = timeout(args.timeout, check_queues(connect, &args, &mut unlisted)).await;
     let (level, text) = match checked {
         Ok(Ok(found)) => found,
         Ok(Err(failure)) => (Level::Unknown, line(Level::Unknown, &failure.line)),
-        Err(_) => {
-            let cut = describe_unlisted(unlisted).map(|cut| format!(", {cut}")).unwrap_or_default();
-            let why = format!("no answer within {} s{cut}", args.timeout.as_secs_f64());
-            (Level::Unknown, line(Level::Unknown, &why))
-        }
+        Err(_) => no_answer(&args, unlisted),
     };
     print(&format!("{text}\n"))?;
     match level.exit_code() {
@@ -66,10 +65,22 @@ async fn check_queues(
     print_warnings(&sampler.untrusted());
     *unlisted = sampler.server().unlisted;
     let mut watched = Watched::new(connect, &setup, sampler).await?;
-    for backlog in watched.sampler.read_waiting(&watched.samples).await {
-        watched.tracker.set_backlog(backlog);
-    }
-    watched.measure_rates(deadline).await?;
+    let rest = async {
+        for backlog in watched.sampler.read_waiting(&watched.samples).await {
+            watched.tracker.set_backlog(backlog);
+        }
+        watched.measure_rates(deadline).await
+    };
+    let left = deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
+    let is_complete = timeout(left.mul_f64(SHARE_FOR_RATES), rest).await.ok().transpose()?.is_some();
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
-    Ok(check_listed(&watched.samples, watched.sampler.server().unlisted, &watched.tracker, &ranges))
+    let (level, text) = check_listed(&watched.samples, *unlisted, &watched.tracker, &ranges);
+    // Hundreds of queues may leave no time to measure rates. A problem that was found counts all the same.
+    Ok(if is_complete || level > Level::Unknown { (level, text) } else { no_answer(args, *unlisted) })
+}
+
+fn no_answer(args: &CheckArgs, unlisted: u64) -> (Level, String) {
+    let cut = describe_unlisted(unlisted).map(|cut| format!(", {cut}")).unwrap_or_default();
+    let why = format!("no answer within {} s{cut}", args.timeout.as_secs_f64());
+    (Level::Unknown, line(Level::Unknown, &why))
 }
