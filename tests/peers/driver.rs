@@ -45,12 +45,15 @@ impl Kind {
     }
 }
 
+#[derive(Clone)]
 pub struct Driver {
     pub name: String,
     kind: Kind,
     here: PathBuf,
     home: PathBuf,
     env: Vec<(String, String)>,
+    /// The script that takes the commands, without its extension.
+    script: &'static str,
 }
 
 /// Every library that has a driver here.
@@ -74,7 +77,17 @@ impl Driver {
     pub fn new(name: &str, home: &Path, env: Vec<(String, String)>) -> Self {
         let here = root().join(name);
         let kind = Kind::of(&here).expect("a driver");
-        Self { name: name.to_owned(), kind, here, home: home.join(name), env }
+        Self { name: name.to_owned(), kind, here, home: home.join(name), env, script: "peer" }
+    }
+
+    /// The same installation, with the script that the comparison of actions uses.
+    pub fn for_actions(&self, env: Vec<(String, String)>) -> Result<Self, String> {
+        if matches!(self.kind, Kind::Node) {
+            let file = "actions.mjs";
+            std::fs::copy(self.here.join(file), self.home.join(file))
+                .map_err(|e| format!("{file}: {e}"))?;
+        }
+        Ok(Self { env, script: "actions", ..self.clone() })
     }
 
     /// Installs the library, unless the same version is already installed.
@@ -143,13 +156,13 @@ impl Driver {
         let mut command = match self.kind {
             Kind::Python => {
                 let mut c = Command::new(self.home.join("venv/bin/python"));
-                c.arg(self.here.join("peer.py")).env("PYTHONDONTWRITEBYTECODE", "1");
+                c.arg(self.here.join(format!("{}.py", self.script))).env("PYTHONDONTWRITEBYTECODE", "1");
                 c
             }
             Kind::Node => {
                 // A recent enough Node.js is installed as an npm package.
                 let mut c = Command::new(self.home.join("node_modules/.bin/node"));
-                c.arg(self.home.join("peer.mjs"));
+                c.arg(self.home.join(format!("{}.mjs", self.script)));
                 c
             }
             Kind::Rust => Command::new(self.built().join("debug").join(format!("peer-{}", self.name))),

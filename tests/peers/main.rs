@@ -1,19 +1,24 @@
 //! Tests against real queue libraries. The figures that pgwake shows without any options must match the library's own
 //! counts. Then pgwake releases a killed worker's job, and the library's worker must run it exactly once more.
+//! For some libraries, every action is also compared with the library's own operation.
 //! Run them with `tests/peers/run [--million] [NAME…]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod actions;
+mod database;
 mod driver;
 mod million;
 #[path = "../support/program.rs"]
 mod program;
+mod rows;
 mod wakeups;
 mod workers;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use database::{Database, Databases};
 use driver::{Driver, kill_group};
 use pgwake::demo::{Options, Server};
 use serde_json::Value;
@@ -78,28 +83,15 @@ fn one(
     million: bool,
     row: &mut Row,
 ) -> Result<(), String> {
-    let database = name.replace('-', "_");
-    let conninfo = server.conninfo(&database);
-    let admin = server.conninfo("postgres");
-    runtime.block_on(million::execute(&admin, &format!("create database {database}")))?;
-    let runs = server.folder().join(format!("{database}.runs"));
-    std::fs::write(&runs, "").map_err(|e| e.to_string())?;
-    let port = server.port().to_string();
-    let env = [
-        ("DATABASE_URL", format!("postgresql://postgres:{password}@127.0.0.1:{port}/{database}")),
-        ("PGHOST", "127.0.0.1".to_owned()),
-        ("PGPORT", port),
-        ("PGUSER", "postgres".to_owned()),
-        ("PGPASSWORD", password.to_owned()),
-        ("PGDATABASE", database.clone()),
-        ("PEER_RUNS", runs.display().to_string()),
-    ];
+    let databases = Databases { server, password };
+    let database = runtime.block_on(databases.create(&name.replace('-', "_"), "template1"))?;
+    let Database { conninfo, url, runs, env, .. } = database;
     if workers::WORKERS.contains(&name) {
-        let outcome = runtime.block_on(workers::judge(name, &home.join(name), &env[0].1));
+        let outcome = runtime.block_on(workers::judge(name, &home.join(name), &url));
         row.found.push(("jobs while nobody listened", outcome));
         return Ok(());
     }
-    let driver = Driver::new(name, home, env.map(|(k, v)| (k.to_owned(), v)).to_vec());
+    let driver = Driver::new(name, home, env);
     driver.install()?;
     driver.run(&["migrate"])?;
     driver.run(&["finish"])?;
@@ -124,6 +116,10 @@ fn one(
             "release is refused",
             unknown(&["release", "--live", "--yes", "-d", &conninfo, &first]),
         ));
+    }
+    for version in actions::versions(name) {
+        let outcome = runtime.block_on(actions::compare(&driver, &databases, version));
+        row.found.push(("actions as the library's own", outcome));
     }
     if million {
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));

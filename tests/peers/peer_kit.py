@@ -46,3 +46,14 @@ def main(commands):
 def say(answer):
     """An answer of a command that goes on."""
     print(json.dumps(answer), flush=True)
+
+
+def case(action, call, name, job, runs, others=None, **more):
+    """A case for actions.rs: pgwake's action on a job, and the library's call that it's compared with, if any."""
+    return {
+        "name": f"{action}: {name}",
+        "pgwake": [action, str(job)],
+        "library": [{"call": call, "job": job, "refused": more.get("code") == 1}] if call else [],
+        "runs": {job: runs, **(others or {})},
+        **more,
+    }

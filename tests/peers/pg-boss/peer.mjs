@@ -76,7 +76,7 @@ await main({
     const boss = await started();
     const [stats] = await boss.getQueueStats("mail");
     const [more] = await rows(
-      `select count(*) filter (where state in ('failed', 'cancelled'))::int as failed,
+      `select count(*) filter (where state = 'failed')::int as failed,
               count(*) filter (where state = 'completed')::int as done from pgboss.job`,
     );
     await boss.stop();

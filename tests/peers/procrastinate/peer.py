@@ -86,12 +86,12 @@ async def counts():
         todo = await app.job_manager.list_jobs_async(status="todo")
     now = datetime.datetime.now(datetime.timezone.utc)
     later = sum(1 for j in todo if j.scheduled_at and j.scheduled_at > now)
-    total = {key: sum(q[key] for q in queues) for key in ("todo", "doing", "succeeded", "failed", "cancelled", "aborted")}
+    total = {key: sum(q[key] for q in queues) for key in ("todo", "doing", "succeeded", "failed")}
     return {
         "ready": total["todo"] - later,
         "scheduled": later,
         "running": total["doing"],
-        "failed": total["failed"] + total["cancelled"] + total["aborted"],
+        "failed": total["failed"],
         "done": total["succeeded"],
     }
 
