@@ -18,8 +18,6 @@ async function started() {
 let boss;
 const HOUR = 3600;
 const UNIQUE_VIOLATION = "23505";
-const KEPT = "the library's clean-up deletes the job before it runs; pgwake keeps it for a day";
-const DELETED = { "job.rows": KEPT, runs: KEPT };
 
 // A job is known by the id that pgwake shows: QUEUE/UUID.
 const parts = (job) => job.split("/");
@@ -60,7 +58,7 @@ async function cancelled(name, options) {
 }
 
 async function outlived(job) {
-  await change(job, "keep_until = now() - interval '1 minute'");
+  await change(job, "start_after = now() - interval '3 hours', keep_until = now() - interval '2 hours'");
   return job;
 }
 
@@ -106,7 +104,7 @@ async function releases() {
     release("no heartbeat", silent, 1),
     release("its key is free", await expired(await queue("only", { policy: "exclusive" })), 1),
     release("its key is taken", second, 0, { says: "singleton key", runs: { [`copy of ${second}`]: 1 } }),
-    release("past keep_until", await outlived(await expired(await queue("old"))), 1, { differs: DELETED }),
+    release("past keep_until", await outlived(await expired(await queue("old"))), 1),
     cases("release", "fail")("live lease", live, 1, {
       pgwake: ["release", "--live", live],
       differs: { "job.output": "the caller of fail chooses it; pgwake names the person" },
@@ -131,17 +129,23 @@ async function retries() {
   const bare = await failed(await queue("bare"));
   const old = await outlived(await failed(await queue("old-failed")));
   const oldCancelled = await outlived(await cancelled(await queue("old-cancelled")));
-  const kept = { differs: { ...DELETED, "job.keep_until": KEPT } };
+
+  // Before 12.40, a retry delay could move a job past its keep_until.
+  const overdue = await outlived(await failed(await queue("overdue")));
+  await change(overdue, "start_after = now() - interval '1 hour'");
+  const kept = "the library's clean-up deletes the job before it runs; pgwake keeps it for a day";
+  const differs = { "job.keep_until": kept, "job.rows": kept, runs: kept };
   return [
     retry("one more attempt", await failed(await queue("once"), { breaks: true }), 1),
     retry("by its UUID", bare, 1, { pgwake: ["retry", parts(bare)[1]] }),
     retry("strict order", await failed(fifo, { singletonKey: "k" }), 1),
     retry("its key is taken", excluded, 0, taken),
-    retry("past keep_until", old, 1, kept),
+    retry("past keep_until", old, 1),
+    retry("due after keep_until", overdue, 1, { differs }),
     resume("cancelled", await cancelled(await queue("cancelled"), { breaks: true }), 3),
     resume("cancelled, and due later", await cancelled(await queue("later"), { startAfter: HOUR }), 0),
     resume("cancelled, and its key is taken", replaced, 0, taken),
-    resume("cancelled, and past keep_until", oldCancelled, 1, kept),
+    resume("cancelled, and past keep_until", oldCancelled, 1),
     await retryAll(),
   ];
 }
