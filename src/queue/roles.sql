@@ -39,18 +39,22 @@ grant insert, delete on pgwake.pauses to pgwake_operator;
 -- Queues of your own give the same rights as the queues that they're like.
 do $$
 declare
-    -- Workers may depend on a right that everybody has, so it stays. pgwake doctor says how to take it away.
-    open_functions constant text := (
-        select string_agg(p.oid::regprocedure::text, ', ') from pg_proc p
-        where p.pronamespace = 'pgwake'::regnamespace and p.prosecdef and p.proname ~ '^(claim|renew|finish|fail|defer)_'
-          and has_function_privilege('public', p.oid, 'execute'));
+    usual_path constant text := pg_catalog.current_setting('search_path');
+    open_functions text;
 begin
+    -- Functions and operators that others have put into the schema public must not run here.
+    perform pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
+    -- Workers may depend on a right that everybody has, so it stays. pgwake doctor says how to take it away.
+    select string_agg(p.oid::regprocedure::text, ', ') into open_functions from pg_proc p
+    where p.pronamespace = 'pgwake'::regnamespace and p.prosecdef and p.proname ~ '^(claim|renew|finish|fail|defer)_'
+      and has_function_privilege('public', p.oid, 'execute');
     if to_regproc('pgwake.renew_queues') is not null then
         perform pgwake.renew_queues();
     end if;
     if open_functions is not null then
         execute format('grant execute on function %s to public', open_functions);
     end if;
+    perform set_config('search_path', usual_path, true);
 end
 $$;
 
