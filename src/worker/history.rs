@@ -4,21 +4,7 @@ use std::time::Instant;
 
 use super::run::Run;
 use super::sessions::Outcome;
-use crate::queue::{HistoryPoint, HistoryWatch, Queue};
-
-/// The history is checked with each new session, each fallback scan and each lost lease.
-#[derive(Default)]
-pub(super) struct HistoryCheck {
-    watch: HistoryWatch,
-    is_due: bool,
-    is_in_flight: bool,
-}
-
-impl HistoryCheck {
-    pub(super) fn check_soon(&mut self) {
-        self.is_due = true;
-    }
-}
+use crate::queue::{HistoryPoint, Queue};
 
 impl Run {
     pub(super) fn check_history(&mut self) {

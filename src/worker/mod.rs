@@ -15,10 +15,12 @@
 mod bookkeeping_test;
 mod budget;
 mod claim;
+mod claim_suspect;
 mod debounce;
 mod exec;
 mod handler;
 mod history;
+mod history_check;
 mod inflight;
 mod leases;
 mod lookbacks;

@@ -18,7 +18,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::budget::Budget;
 use super::debounce::Debounce;
 use super::handler::{AnyHandler, HandlerError};
-use super::history::HistoryCheck;
+use super::history_check::HistoryCheck;
 use super::inflight::{InFlight, Key, time_asleep};
 use super::results::Deferrals;
 use super::served_queue::ServedQueue;
