@@ -31,7 +31,7 @@ impl Fixture {
 
     fn pgwake(&self, command: &str) -> Ran {
         let conninfo = self.db.conninfo();
-        let args: Vec<&str> = command.split(' ').chain(["-d", &conninfo]).collect();
+        let args: Vec<&str> = command.split(' ').chain(["-d", conninfo]).collect();
         program::run(&args, &[], "")
     }
 
@@ -72,7 +72,7 @@ impl Fixture {
 
     /// The JSON payloads that an action sends on a channel.
     async fn notifications(&self, channel: &str, command: &str) -> Vec<Value> {
-        let (client, mut connection) = tokio_postgres::connect(&self.db.conninfo(), NoTls).await.unwrap();
+        let (client, mut connection) = tokio_postgres::connect(self.db.conninfo(), NoTls).await.unwrap();
         let (send, mut heard) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             while let Some(Ok(message)) = poll_fn(|cx| connection.poll_message(cx)).await {
