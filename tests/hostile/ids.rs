@@ -63,7 +63,7 @@ async fn lives(shop: &Shop) {
         assert_eq!(ran.code, 0, "{command} {id}: {ran:?}");
         assert_eq!(state(id).await, want, "{command} {id}");
     }
-    let all_of = JobMatch::default();
+    let all_of = JobMatch { cancelled: true, ..JobMatch::default() };
     assert_eq!(act_on_all(&shop.session, &shop.queue, JobAction::Retry, &all_of).await, [1]);
     assert_eq!(state(&all[5]).await, "new");
     // Bulk release of an expired lease.
