@@ -28,6 +28,7 @@ pub fn versions(library: &str) -> &'static [&'static str] {
     match library {
         "procrastinate" => &["current", "3.3"],
         "pg-boss" | "graphile-worker" | "pgqueuer" => &["current"],
+        "oban" | "chancy" | "awa" | "absurd" | "pgmq" => &["current"],
         _ => &[],
     }
 }

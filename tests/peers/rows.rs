@@ -10,7 +10,7 @@ use tokio_postgres::Client;
 const TABLES: &str = "\
 select c.relname::text, c.oid::regclass::text,
        array(select a.attname::text from pg_attribute a
-             where a.attrelid = c.oid and a.atttypid = 'timestamptz'::regtype)
+             where a.attrelid = c.oid and a.atttypid in ('timestamptz'::regtype, 'timestamp'::regtype))
 from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind in ('r', 'p') and not c.relispartition
   and n.nspname not in ('pg_catalog', 'information_schema')";
@@ -70,8 +70,10 @@ impl Rows {
                 Some(owner) => (owner.job.as_str(), owner.order.as_str()),
                 None => ("''", "to_jsonb(t) -> 'id', t::text"),
             };
-            let times: Vec<String> =
-                times.iter().map(|c| format!("'{c}', date_part('epoch', t.{c})")).collect();
+            let times: Vec<String> = times
+                .iter()
+                .map(|c| format!("'{c}', case when isfinite(t.{c}) then date_part('epoch', t.{c}) end"))
+                .collect();
             let sql = format!(
                 "select ({job})::text, to_jsonb(t)::text, jsonb_build_object({})::text \
                  from {relation} t order by {order}",

@@ -1,0 +1,73 @@
+"""Oban's Python port: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs."""
+
+import datetime
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from peer import Send, asked, client, migrate, worker_until
+from peer_kit import case, main
+
+
+async def arrange(_version):
+    await migrate()
+    oban = await client()
+    later = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1)
+
+    async def job(state, attempt=0, **options):
+        added = await oban.enqueue(Send.new({}, max_attempts=2, **options))
+        await asked(
+            "update oban_jobs set state = %s, attempt = %s, attempted_at = inserted_at - interval '2 hours'"
+            " where id = %s returning id",
+            state,
+            attempt,
+            added.id,
+        )
+        return str(added.id)
+
+    cancelled = await job("available")
+    await oban.cancel_job(int(cancelled))
+    stamp = {"oban_jobs.meta": "it holds the time of the cancel"}
+    cases = [
+        case("release", "rescue", "attempts left", await job("executing", 1), 1),
+        case("release", "rescue", "last attempt", await job("executing", 2), 0, says="no attempts"),
+        case("retry", "retry", "attempts used", await job("discarded", 2), 1),
+        case("retry", "retry", "attempts left", await job("discarded", 1), 1),
+        case("retry", "retry", "cancelled", cancelled, 1),
+        case("give-up", "cancel", "ready", await job("available"), 0, differs=stamp),
+        case("give-up", "cancel", "suspended", await job("suspended"), 0, differs=stamp),
+        case("run-now", "retry", "scheduled", await job("scheduled", scheduled_at=later), 1),
+        case("run-now", "retry", "retryable", await job("retryable", 1, scheduled_at=later), 1),
+    ]
+    differs = ["oban_jobs.attempted_by", "oban_leaders.*", "oban_producers.*"]
+    return {
+        "cases": cases,
+        "owners": {"oban_jobs": {"job": "t.id", "order": "t.id"}},
+        "differs": dict.fromkeys(differs, "each copy has its own worker"),
+    }
+
+
+async def operate(calls):
+    oban = await client()
+    for call in json.loads(calls):
+        if call["call"] == "rescue":
+            # what its Lifeline calls
+            await oban._query.rescue_jobs(3600)
+        elif call["call"] == "retry":
+            await oban.retry_job(int(call["job"]))
+        else:
+            await oban.cancel_job(int(call["job"]))
+    return {}
+
+
+async def drain():
+    async def none_due():
+        return not await asked("select 1 from oban_jobs where state in ('available', 'executing')")
+
+    await worker_until(none_due)
+    return {}
+
+
+if __name__ == "__main__":
+    main({f.__name__: f for f in (arrange, operate, drain)})
