@@ -210,4 +210,9 @@ impl Queue {
     pub fn statements(&self) -> Vec<(String, &str)> {
         self.inner.sql.named()
     }
+
+    /// [`Queue::statements`], and the variants and helpers that `pgwake profile check` doesn't show.
+    pub fn all_statements(&self) -> Vec<(String, &str)> {
+        [self.inner.sql.named(), self.inner.sql.internal()].concat()
+    }
 }

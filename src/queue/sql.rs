@@ -55,6 +55,11 @@ macro_rules! statements {
         }
 
         impl Statements {
+            pub(super) fn internal(&self) -> Vec<(String, &str)> {
+                let all = [$((stringify!($internal).to_owned(), self.$internal.as_str())),*];
+                all.into_iter().filter(|(_, sql)| !sql.is_empty()).collect()
+            }
+
             pub(super) fn named(&self) -> Vec<(String, &str)> {
                 let mut all = vec![$((stringify!($shown).to_owned(), self.$shown.as_str())),*];
                 for case in ActionCase::ALL {

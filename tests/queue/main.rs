@@ -26,3 +26,4 @@ mod profiles;
 mod reads;
 mod release;
 mod retention;
+mod sql_files;
