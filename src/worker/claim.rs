@@ -177,6 +177,7 @@ impl Run {
         }
         served.claim_limit = served.claim_limit.saturating_add(1);
         served.claims_refused = false;
+        served.locked_until = None;
         let queue = served.queue.name().to_owned();
         for (id, mut loss) in claim.refused.iter().cloned() {
             loss.message = crate::text::clean(&format!("{}; job {id} is skipped", loss.message));
@@ -385,7 +386,12 @@ impl Run {
             self.session_lost(id, error);
         } else {
             let is_locked = error.trouble() == Trouble::Locked;
-            let pause = if is_locked { CONTENDED_PAUSE } else { self.backoff.next_pause() };
+            let pause = match (is_locked, served.locked_until) {
+                // Most locks are short, so wait once more before other queues get the session to themselves.
+                (true, None) => Duration::ZERO,
+                (true, Some(_)) => CONTENDED_PAUSE,
+                (false, _) => self.backoff.next_pause(),
+            };
             let next = Instant::now() + pause;
             served.locked_until = is_locked.then_some(next);
             served.postpone_scan(next);

@@ -10,6 +10,7 @@ use super::handler::HandlerError;
 use super::inflight::{ClaimedJob, Key, Stage};
 use super::results::{JobResults, Kind, retry_delay};
 use super::run::{HandlerResult, Run};
+use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
 use crate::model::WorkerEvent;
 use crate::postgres::{Error, Session};
@@ -17,6 +18,10 @@ use crate::queue::{self, Failure, Finished};
 
 /// How long a result may wait to be batched with other results.
 const FLUSH: Duration = Duration::from_millis(2);
+/// While claims come back full, the results of this many claims share one statement and one commit.
+const CLAIMS_PER_RECORD: usize = 4;
+/// Gathering more results than this saves next to nothing.
+const PLENTY: usize = 200;
 /// Maximum number of results that are recorded together.
 const MOST: usize = 1000;
 
@@ -50,12 +55,15 @@ impl Run {
         }
     }
 
-    /// Records results when there's a full batch, when the oldest has waited for [`FLUSH`], or when no other job is
-    /// running or waiting for a handler.
+    /// Records results when there are enough for a statement, when the oldest has waited for [`FLUSH`], or when no
+    /// further result is about to come.
     pub(super) fn record_results(&mut self, now: Instant) {
         while let Some((n, since)) = self.inflight.results_to_record(now) {
-            let is_idle = self.tasks.is_empty() && self.inflight.waiting() == 0;
-            if n < self.setup.settings.batch && !is_idle && now < since + FLUSH {
+            let has_backlog = !self.is_stopping() && self.served.iter().any(ServedQueue::has_backlog);
+            let is_idle = !has_backlog && self.tasks.is_empty() && self.inflight.waiting() == 0;
+            let batch = self.setup.settings.batch;
+            let enough = if has_backlog { batch.max(PLENTY.min(CLAIMS_PER_RECORD * batch)) } else { batch };
+            if n < enough && !is_idle && now < since + FLUSH {
                 return;
             }
             if !self.send_results() {

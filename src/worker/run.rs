@@ -289,7 +289,7 @@ impl Run {
     }
 
     /// Whether the worker was asked to stop, or every `Stop` handle has been dropped.
-    fn is_stopping(&self) -> bool {
+    pub(super) fn is_stopping(&self) -> bool {
         *self.stop.borrow() || self.stop.has_changed().is_err()
     }
 

@@ -179,6 +179,11 @@ impl ServedQueue {
         }
     }
 
+    /// Whether the last claim was full, so that more jobs are about to come.
+    pub(super) fn has_backlog(&self) -> bool {
+        self.scan.is_some_and(|scan| scan.last_claim_was_full)
+    }
+
     /// The most jobs that the claims in flight can return.
     pub(super) fn requested_jobs(&self) -> usize {
         self.claims.iter().map(|claim| claim.request.limit).sum()
