@@ -18,55 +18,88 @@ limit $2;
 -- claim
 with due as materialized (
   with w as materialized (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due, (t."status" = 'PROCESSING') as expired, (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
-         (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
-         coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect, t."locked_until" as lease_end
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($4::float8) and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
+    select t.ctid as at, t."id" as id,
+           coalesce(t."next_attempt_at", t."created_at") as due,
+           (t."status" = 'PROCESSING') as expired,
+           (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
+           (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
+           coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect,
+           t."locked_until" as lease_end
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($4::float8)
+      and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+        or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
+        and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit $1 for no key update skip locked
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due, (t."status" = 'PROCESSING') as expired, (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
-         (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
-         coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect, t."locked_until" as lease_end
-  from "pgwake"."outbox" t
-  where t."id" = any (array(
-    (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($4::float8) and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-    order by t."locked_until" limit 1000)
-    union all (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-    order by t."locked_until" limit 1000)))
-    and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
-  ) e
+    select w.* from w
+    union all select e.* from (
+      select t.ctid as at, t."id" as id,
+             coalesce(t."next_attempt_at", t."created_at") as due,
+             (t."status" = 'PROCESSING') as expired,
+             (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
+             (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
+             coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect,
+             t."locked_until" as lease_end
+      from "pgwake"."outbox" t
+      where t."id" = any (array(
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($4::float8) and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+               or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
+               and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+           order by t."locked_until" limit 1000)
+          union all
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+               or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
+               and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+           order by t."locked_until" limit 1000)))
+        and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
+      order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1 for no key update skip locked
+    ) e
   ) r order by r.due, r.id limit $1
 ), taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now(), "expiries" = t."expiries" + d.expired::int
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now(),
+      "expiries" = t."expiries" + d.expired::int
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due
 ), gave_up as (
-  update "pgwake"."outbox" t set "status" = 'FAILED'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "expiries" = t."expiries" + 1, "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
+  update "pgwake"."outbox" t
+  set "status" = 'FAILED'::text,
+      "locked_by" = null,
+      "locked_until" = null,
+      "lease_token" = null,
+      "expiries" = t."expiries" + 1,
+      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted)
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select count(*)::text as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
   from gave_up
 ) g left join taken k on true
@@ -77,28 +110,41 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 
 -- claim_due_at
 with taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now()
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now()
   where t.ctid = any (array(select d.at from (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") = any (array(select to_timestamp(s) from unnest($4::float8[]) s)) and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
+    select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") = any (array(select to_timestamp(s) from unnest($4::float8[]) s))
+      and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+        or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
+        and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit $1 for no key update skip locked
   ) d))
     and coalesce(t."status"::text, '') = 'PENDING'
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed, date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed,
+    date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        null::text
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select '0' as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
-  from (select) g where false
 ) g left join taken k on true
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
@@ -107,28 +153,42 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 
 -- claim_due_at_types
 with taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now()
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now()
   where t.ctid = any (array(select d.at from (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") = any (array(select to_timestamp(s) from unnest($4::float8[]) s)) and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."topic"::text = any ($7::text[])
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
+    select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") = any (array(select to_timestamp(s) from unnest($4::float8[]) s))
+      and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+        or t."id"::text <> all ($6::text[])
+        and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+      and t."topic"::text = any ($7::text[])
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit $1 for no key update skip locked
   ) d))
     and coalesce(t."status"::text, '') = 'PENDING'
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed, date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed,
+    date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        null::text
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select '0' as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
-  from (select) g where false
 ) g left join taken k on true
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
@@ -137,31 +197,54 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 
 -- claim_one
 with due as materialized (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due, (t."status" = 'PROCESSING') as expired, (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
+  select t.ctid as at, t."id" as id,
+         coalesce(t."next_attempt_at", t."created_at") as due,
+         (t."status" = 'PROCESSING') as expired,
+         (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
          (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
-         false as suspect, t."locked_until" as lease_end
+         false as suspect,
+         t."locked_until" as lease_end
   from "pgwake"."outbox" t
   where t."status" in ('PENDING', 'PROCESSING') and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now() and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) >= to_timestamp($4::float8) and t."id" = $6::text::bigint
   order by (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end), t."id"
   limit $1 for no key update skip locked
 ), taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now(), "expiries" = t."expiries" + d.expired::int
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now(),
+      "expiries" = t."expiries" + d.expired::int
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due
 ), gave_up as (
-  update "pgwake"."outbox" t set "status" = 'FAILED'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "expiries" = t."expiries" + 1, "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
+  update "pgwake"."outbox" t
+  set "status" = 'FAILED'::text,
+      "locked_by" = null,
+      "locked_until" = null,
+      "lease_token" = null,
+      "expiries" = t."expiries" + 1,
+      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted)
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select count(*)::text as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
   from gave_up
 ) g left join taken k on true
@@ -173,59 +256,94 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_types
 with due as materialized (
   with w as materialized (
-  select r.* from unnest($7::text[]) k(job_type) cross join lateral (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due, (t."status" = 'PROCESSING') as expired, (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
-         (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
-         coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect, t."locked_until" as lease_end
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($4::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz) and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
-  ) r
-  order by r.due, r.id limit $1
+    select r.* from unnest($7::text[]) k(job_type) cross join lateral (
+      select t.ctid as at, t."id" as id,
+             coalesce(t."next_attempt_at", t."created_at") as due,
+             (t."status" = 'PROCESSING') as expired,
+             (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
+             (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
+             coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect,
+             t."locked_until" as lease_end
+      from "pgwake"."outbox" t
+      where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($4::float8))
+        and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
+        and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+          or t."id"::text <> all ($6::text[])
+          and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+      order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1 for no key update skip locked
+    ) r
+    order by r.due, r.id limit $1
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due, (t."status" = 'PROCESSING') as expired, (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
-         (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
-         coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect, t."locked_until" as lease_end
-  from "pgwake"."outbox" t
-  where t."id" = any (array(
-    (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($4::float8) and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."topic"::text = any ($7::text[])
-    order by t."locked_until" limit 1000)
-    union all (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."topic"::text = any ($7::text[])
-    order by t."locked_until" limit 1000)))
-    and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
-  ) e
+    select w.* from w
+    union all select e.* from (
+      select t.ctid as at, t."id" as id,
+             coalesce(t."next_attempt_at", t."created_at") as due,
+             (t."status" = 'PROCESSING') as expired,
+             (case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end) as timed,
+             (t."status" = 'PROCESSING') and (coalesce(t."expiries" + 1 >= nullif(current_setting('pgwake.max_expiries', true), '')::int, false)) as exhausted,
+             coalesce((t."status" = 'PROCESSING') and (t."expiries" >= least(1, nullif(current_setting('pgwake.max_expiries', true), '')::int - 2)), false) as suspect,
+             t."locked_until" as lease_end
+      from "pgwake"."outbox" t
+      where t."id" = any (array(
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($4::float8) and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+               or t."id"::text <> all ($6::text[])
+               and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+             and t."topic"::text = any ($7::text[])
+           order by t."locked_until" limit 1000)
+          union all
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+               or t."id"::text <> all ($6::text[])
+               and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+             and t."topic"::text = any ($7::text[])
+           order by t."locked_until" limit 1000)))
+        and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
+      order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1 for no key update skip locked
+    ) e
   ) r order by r.due, r.id limit $1
 ), taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now(), "expiries" = t."expiries" + d.expired::int
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now(),
+      "expiries" = t."expiries" + d.expired::int
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due
 ), gave_up as (
-  update "pgwake"."outbox" t set "status" = 'FAILED'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "expiries" = t."expiries" + 1, "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
+  update "pgwake"."outbox" t
+  set "status" = 'FAILED'::text,
+      "locked_by" = null,
+      "locked_until" = null,
+      "lease_token" = null,
+      "expiries" = t."expiries" + 1,
+      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted)
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select count(*)::text as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
   from gave_up
 ) g left join taken k on true
@@ -236,28 +354,41 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 
 -- claim_waiting
 with taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now()
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now()
   where t.ctid = any (array(select d.at from (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($4::float8) and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
+    select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($4::float8)
+      and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+        or t."id"::text <> all ($6::text[]) and coalesce(t."topic"::text, '') <> all ($7::text[])
+        and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit $1 for no key update skip locked
   ) d))
     and coalesce(t."status"::text, '') = 'PENDING'
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed, date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed,
+    date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        null::text
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select '0' as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
-  from (select) g where false
 ) g left join taken k on true
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
@@ -266,32 +397,45 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 
 -- claim_waiting_types
 with taken as (
-  update "pgwake"."outbox" t set "status" = 'PROCESSING'::text, "locked_by" = $2, "locked_until" = (select now() + make_interval(secs => $3)), "lease_token" = (select $5::uuid), "started_at" = now()
+  update "pgwake"."outbox" t
+  set "status" = 'PROCESSING'::text,
+      "locked_by" = $2,
+      "locked_until" = (select now() + make_interval(secs => $3)),
+      "lease_token" = (select $5::uuid),
+      "started_at" = now()
   where t.ctid = any (array(select d.at from (
-  select r.* from unnest($7::text[]) k(job_type) cross join lateral (
-  select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($4::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz) and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-    or t."id"::text <> all ($6::text[])
-    and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1 for no key update skip locked
-  ) r
-  order by r.due, r.id limit $1
+    select r.* from unnest($7::text[]) k(job_type) cross join lateral (
+      select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+      from "pgwake"."outbox" t
+      where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($4::float8))
+        and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
+        and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
+          or t."id"::text <> all ($6::text[])
+          and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+      order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1 for no key update skip locked
+    ) r
+    order by r.due, r.id limit $1
   ) d))
     and coalesce(t."status"::text, '') = 'PENDING'
-  returning t."id" as id, t."lease_token"::text as token, t."topic"::text as job_type, case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload, pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
-            t."attempts" as attempts, t."max_attempts" as max_attempts,
-            false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed, date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due, t."idempotency_key"::text as idempotency_key
+  returning t."id" as id, t."lease_token"::text as token,
+    t."topic"::text as job_type,
+    case when pg_column_size(t."payload") <= 65536 then t."payload"::text end as payload,
+    pg_column_size(t."payload") <= 65536 as small, t."key"::text as key,
+    t."attempts" as attempts, t."max_attempts" as max_attempts,
+    t."idempotency_key"::text as idempotency_key,
+    false as expired, case when t."created_at" < '10000-01-01' then coalesce(t."next_attempt_at", t."created_at") > t."created_at" + interval '1 second' else false end as timed,
+    date_part('epoch', coalesce(t."next_attempt_at", t."created_at")::timestamptz) as due
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key, k.attempts,
-       k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > 65536,
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > 65536,
        null::text
 from (
-  select count(*)::text as n, (select date_part('epoch', clock_timestamp() - statement_timestamp())::text from (select count(*) from taken) t) as took,
+  select '0' as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $3))::text as until
-  from (select) g where false
 ) g left join taken k on true
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
@@ -310,19 +454,21 @@ with recursive known as (
 )
 select (select count(*) from (select 1 from k cross join lateral (
   select 1
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp('-infinity'::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
+from "pgwake"."outbox" t
+where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp('-infinity'::float8))
+  and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
+order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+limit $1
+
   ) r limit $1) c),
        (select extract(epoch from now() - min(r.run_at))::float8 from k cross join lateral (
   select coalesce(t."next_attempt_at", t."created_at") as run_at
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp('-infinity'::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit 1
+from "pgwake"."outbox" t
+where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp('-infinity'::float8))
+  and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
+order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+limit 1
+
   ) r),
        (select count(*) >= 1000 from k);
 
@@ -405,79 +551,96 @@ limit $2;
 
 -- earliest
 select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text
-from (with w as materialized (
-  select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") < 'infinity' and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($1::float8) and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
-    or t."id"::text <> all ($2::text[]) and coalesce(t."topic"::text, '') <> all ($3::text[])
-    and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit 1
+from (
+  with w as materialized (
+    select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") < 'infinity' and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($1::float8)
+      and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+        or t."id"::text <> all ($2::text[]) and coalesce(t."topic"::text, '') <> all ($3::text[])
+        and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit 1
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PROCESSING' and t."locked_until" < 'infinity' and t."locked_until" >= to_timestamp($1::float8) and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
-    or t."id"::text <> all ($2::text[]) and coalesce(t."topic"::text, '') <> all ($3::text[])
-    and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."locked_until" <= coalesce((select max(w.due) from w having count(*) >= 1), 'infinity')
-  order by t."locked_until", t."id"
-  limit 1
-  ) e
-  ) r order by r.due, r.id limit 1) r;
+    select w.* from w
+    union all select e.* from (
+      select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
+      from "pgwake"."outbox" t
+      where t."status" = 'PROCESSING' and t."locked_until" < 'infinity' and t."locked_until" >= to_timestamp($1::float8)
+        and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+          or t."id"::text <> all ($2::text[]) and coalesce(t."topic"::text, '') <> all ($3::text[])
+          and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+        and t."locked_until" <= coalesce((select max(w.due) from w having count(*) >= 1), 'infinity')
+      order by t."locked_until", t."id"
+      limit 1
+    ) e
+  ) r order by r.due, r.id limit 1
+) r;
 
 -- earliest_types
 select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text
-from (with w as materialized (
-  select r.* from unnest($3::text[]) k(job_type) cross join lateral (
-  select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($1::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) < (k.job_type, 'infinity'::timestamptz) and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
-    or t."id"::text <> all ($2::text[])
-    and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit 1
-  ) r
-  order by r.due, r.id limit 1
+from (
+  with w as materialized (
+    select r.* from unnest($3::text[]) k(job_type) cross join lateral (
+      select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
+      from "pgwake"."outbox" t
+      where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($1::float8))
+        and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) < (k.job_type, 'infinity'::timestamptz)
+        and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+          or t."id"::text <> all ($2::text[])
+          and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+      order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit 1
+    ) r
+    order by r.due, r.id limit 1
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PROCESSING' and t."locked_until" < 'infinity' and t."locked_until" >= to_timestamp($1::float8) and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
-    or t."id"::text <> all ($2::text[])
-    and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."topic"::text = any ($3::text[]) and t."locked_until" <= coalesce((select max(w.due) from w having count(*) >= 1), 'infinity')
-  order by t."locked_until", t."id"
-  limit 1
-  ) e
-  ) r order by r.due, r.id limit 1) r;
+    select w.* from w
+    union all select e.* from (
+      select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
+      from "pgwake"."outbox" t
+      where t."status" = 'PROCESSING' and t."locked_until" < 'infinity' and t."locked_until" >= to_timestamp($1::float8)
+        and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+          or t."id"::text <> all ($2::text[])
+          and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+        and t."topic"::text = any ($3::text[])
+        and t."locked_until" <= coalesce((select max(w.due) from w having count(*) >= 1), 'infinity')
+      order by t."locked_until", t."id"
+      limit 1
+    ) e
+  ) r order by r.due, r.id limit 1
+) r;
 
 -- earliest_waiting
 select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text
-from (select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
+from (
+  select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
   from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") < 'infinity' and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($1::float8) and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
-    or t."id"::text <> all ($2::text[]) and coalesce(t."topic"::text, '') <> all ($3::text[])
-    and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") < 'infinity' and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($1::float8)
+    and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+      or t."id"::text <> all ($2::text[]) and coalesce(t."topic"::text, '') <> all ($3::text[])
+      and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
   order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit 1) r;
+  limit 1
+) r;
 
 -- earliest_waiting_types
 select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text
-from (select r.* from unnest($3::text[]) k(job_type) cross join lateral (
-  select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($1::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) < (k.job_type, 'infinity'::timestamptz) and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
-    or t."id"::text <> all ($2::text[])
-    and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit 1
+from (
+  select r.* from unnest($3::text[]) k(job_type) cross join lateral (
+    select t."id" as id, (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($1::float8))
+      and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) < (k.job_type, 'infinity'::timestamptz)
+      and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+        or t."id"::text <> all ($2::text[])
+        and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit 1
   ) r
-  order by r.due, r.id limit 1) r;
+  order by r.due, r.id limit 1
+) r;
 
 -- enqueue
 with added as (
@@ -666,26 +829,29 @@ union all
 -- locked_rows
 with due as materialized (
   select d.x from (with w as materialized (
-  select t.xmax as x, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($2::float8)
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
+    select t.xmax as x, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($2::float8)
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit $1
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t.xmax as x, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."id" = any (array(
-    (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($2::float8) and coalesce(t."next_attempt_at", t."created_at") <= now()
-    order by t."locked_until" limit 1000)
-    union all (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now()
-    order by t."locked_until" limit 1000)))
-    and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
-  ) e
+    select w.* from w
+    union all select e.* from (
+      select t.xmax as x, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+      from "pgwake"."outbox" t
+      where t."id" = any (array(
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($2::float8) and coalesce(t."next_attempt_at", t."created_at") <= now()
+           order by t."locked_until" limit 1000)
+          union all
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now()
+           order by t."locked_until" limit 1000)))
+        and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
+      order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1
+    ) e
   ) r order by r.due, r.id limit $1) d
 ), held as (
   select l.pid, min(l.virtualtransaction) as vxid, count(*) as n
@@ -812,68 +978,86 @@ from (select textsend(t."payload"::text) as bytes from "pgwake"."outbox" t
      lateral generate_series(1, greatest(octet_length(p.bytes), 1), 262144) n;
 
 -- pick
-select r.id::text from (with w as materialized (
-  select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($2::float8) and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
-    or t."id"::text <> all ($3::text[]) and coalesce(t."topic"::text, '') <> all ($4::text[])
-    and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
+select r.id::text from (
+  with w as materialized (
+    select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+    from "pgwake"."outbox" t
+    where t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now() and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($2::float8)
+      and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
+        or t."id"::text <> all ($3::text[]) and coalesce(t."topic"::text, '') <> all ($4::text[])
+        and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+    limit $1
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."id" = any (array(
-    (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($2::float8) and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
-    or t."id"::text <> all ($3::text[]) and coalesce(t."topic"::text, '') <> all ($4::text[])
-    and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-    order by t."locked_until" limit 1000)
-    union all (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
-    or t."id"::text <> all ($3::text[]) and coalesce(t."topic"::text, '') <> all ($4::text[])
-    and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-    order by t."locked_until" limit 1000)))
-    and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
-  ) e
-  ) r order by r.due, r.id limit $1) r;
+    select w.* from w
+    union all select e.* from (
+      select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+      from "pgwake"."outbox" t
+      where t."id" = any (array(
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($2::float8) and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
+               or t."id"::text <> all ($3::text[]) and coalesce(t."topic"::text, '') <> all ($4::text[])
+               and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+           order by t."locked_until" limit 1000)
+          union all
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
+               or t."id"::text <> all ($3::text[]) and coalesce(t."topic"::text, '') <> all ($4::text[])
+               and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+           order by t."locked_until" limit 1000)))
+        and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
+      order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1
+    ) e
+  ) r order by r.due, r.id limit $1
+) r;
 
 -- pick_types
-select r.id::text from (with w as materialized (
-  select r.* from unnest($4::text[]) k(job_type) cross join lateral (
-  select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($2::float8))
-    and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz) and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
-    or t."id"::text <> all ($3::text[])
-    and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-  order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
-  ) r
-  order by r.due, r.id limit $1
+select r.id::text from (
+  with w as materialized (
+    select r.* from unnest($4::text[]) k(job_type) cross join lateral (
+      select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+      from "pgwake"."outbox" t
+      where t."status" = 'PENDING' and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) >= (k.job_type, to_timestamp($2::float8))
+        and (t."topic"::text, coalesce(t."next_attempt_at", t."created_at")) <= (k.job_type, now()::timestamptz)
+        and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
+          or t."id"::text <> all ($3::text[])
+          and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+      order by t."topic"::text, coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1
+    ) r
+    order by r.due, r.id limit $1
   )
   select r.* from (
-  select w.* from w
-  union all select e.* from (
-  select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
-  from "pgwake"."outbox" t
-  where t."id" = any (array(
-    (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($2::float8) and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
-    or t."id"::text <> all ($3::text[])
-    and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."topic"::text = any ($4::text[])
-    order by t."locked_until" limit 1000)
-    union all (select t."id" from "pgwake"."outbox" t where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now() and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
-    or t."id"::text <> all ($3::text[])
-    and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true))) and t."topic"::text = any ($4::text[])
-    order by t."locked_until" limit 1000)))
-    and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
-  order by coalesce(t."next_attempt_at", t."created_at"), t."id"
-  limit $1
-  ) e
-  ) r order by r.due, r.id limit $1) r;
+    select w.* from w
+    union all select e.* from (
+      select t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
+      from "pgwake"."outbox" t
+      where t."id" = any (array(
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($2::float8) and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
+               or t."id"::text <> all ($3::text[])
+               and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+             and t."topic"::text = any ($4::text[])
+           order by t."locked_until" limit 1000)
+          union all
+          (select t."id" from "pgwake"."outbox" t
+           where t."status" = 'PROCESSING' and t."locked_until" is null and coalesce(t."next_attempt_at", t."created_at") <= now()
+             and ((select cardinality($3::text[]) + cardinality($4::text[]) + $5::int8 = 0)
+               or t."id"::text <> all ($3::text[])
+               and ($5::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+             and t."topic"::text = any ($4::text[])
+           order by t."locked_until" limit 1000)))
+        and coalesce(t."status"::text, '') = 'PROCESSING' and (case t."status" when 'PENDING' then coalesce(t."next_attempt_at", t."created_at") when 'PROCESSING' then greatest(t."locked_until", coalesce(t."next_attempt_at", t."created_at")) end) <= now()
+      order by coalesce(t."next_attempt_at", t."created_at"), t."id"
+      limit $1
+    ) e
+  ) r order by r.due, r.id limit $1
+) r;
 
 -- prune
 with page as materialized (

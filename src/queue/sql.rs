@@ -1,6 +1,7 @@
 //! Builds the SQL statements of a queue from its profile and the catalog's types, once when the queue is opened.
 
 mod claim;
+mod due_rows;
 mod enqueue;
 mod finish;
 mod job_actions;
@@ -9,7 +10,8 @@ mod library;
 mod plain;
 mod prune;
 
-use claim::Only;
+use claim::Choice;
+use due_rows::Listed;
 
 use super::missing_indexes::MissingFigures;
 use super::profile::{ActionCase, Library, Profile};
@@ -95,23 +97,26 @@ impl Statements {
         let b = Builder { p, types };
         let l = b.as_library();
         let (done, remove) = (b.update(&b.set_done()), format!("delete from {} t using", p.relation()));
+        let due: Choice = |rows, types| rows.due(types);
+        let waiting: Choice = |rows, types| rows.waiting(types);
+        let waiting_at: Choice = |rows, types| rows.waiting_at(types);
         let statements = Self {
-            claim: b.claim(Only::Due, false),
-            claim_types: b.claim(Only::Due, true),
-            claim_waiting: b.claim(Only::Waiting, false),
-            claim_waiting_types: b.claim(Only::Waiting, true),
-            claim_due_at: b.claim(Only::DueAt, false),
-            claim_due_at_types: b.claim(Only::DueAt, true),
-            claim_one: b.claim(Only::One, false),
+            claim: b.claim_due(Listed::AllBut),
+            claim_types: b.claim_due(Listed::Only),
+            claim_waiting: b.claim_waiting(waiting, Listed::AllBut),
+            claim_waiting_types: b.claim_waiting(waiting, Listed::Only),
+            claim_due_at: b.claim_waiting(waiting_at, Listed::AllBut),
+            claim_due_at_types: b.claim_waiting(waiting_at, Listed::Only),
+            claim_one: b.claim_one(),
             undo_claim: b.undo_claim(),
             payload: b.payload(),
-            pick: b.pick(false),
-            pick_types: b.pick(true),
+            pick: b.pick(Listed::AllBut),
+            pick_types: b.pick(Listed::Only),
             claimable: b.claimable(),
-            earliest: b.earliest(Only::Due, false),
-            earliest_types: b.earliest(Only::Due, true),
-            earliest_waiting: b.earliest(Only::Waiting, false),
-            earliest_waiting_types: b.earliest(Only::Waiting, true),
+            earliest: b.earliest(due, Listed::AllBut),
+            earliest_types: b.earliest(due, Listed::Only),
+            earliest_waiting: b.earliest(waiting, Listed::AllBut),
+            earliest_waiting_types: b.earliest(waiting, Listed::Only),
             done: b.finish(&done),
             done_at_once: b.finish_at_once(&done),
             failed: b.failed(),

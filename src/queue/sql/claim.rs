@@ -1,165 +1,130 @@
 //! Statements that claim due jobs and find out when the next one is due.
+//!
+//! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
+//! `docs/sql` shows the finished statements.
 
 use super::Builder;
+use super::due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, Params, Rows, nested};
 use crate::queue::profile::AttemptsCount;
 use crate::text::{quote_ident, quote_literal};
-
-/// Largest payload that is sent with the claim, in bytes. Larger ones are fetched when the job starts.
-const MAX_INLINE_PAYLOAD: u32 = 65_536;
-
-/// The due jobs to choose from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Only {
-    /// All: waiting jobs, and those whose lease expired.
-    Due,
-    /// Only waiting jobs, if they have an index of their own.
-    Waiting,
-    /// Waiting jobs that became due at exactly the times in [`Params::mark`].
-    DueAt,
-    /// The job whose id is in the parameter.
-    One,
-}
 
 /// Maximum number of job types included in the count of unpaused jobs.
 const MAX_TYPES: u32 = 1000;
 
-/// Maximum number of expired leases that a claim considers, earliest expiry first.
-const MAX_EXPIRED: u32 = 1_000;
-
-/// The statement's execution time in seconds. Evaluated once, after everything else.
-const TOOK: &str = "select date_part('epoch', clock_timestamp() - statement_timestamp())::text";
-
 const LEASE_END: &str = "now() + make_interval(secs => $3)";
 
-pub(super) struct Params {
-    pub limit: &'static str,
-    /// Skip jobs that were due before this time, in seconds since 1970.
-    pub mark: &'static str,
-    /// Ids to skip, or the id for [`Only::One`]. An empty text adds no condition.
-    pub ids: &'static str,
-    pub types: &'static str,
-    /// 1 skips jobs whose payload is too large to come with the claim.
-    pub small: &'static str,
-    /// The comparison applied to the due time, such as `<= now()`.
-    pub until: &'static str,
-}
-
-pub(super) const DUE_NOW: &str = "<= now()";
-
-const CLAIM: Params =
-    Params { limit: "$1", mark: "$4", ids: "$6", types: "$7", small: "$8", until: DUE_NOW };
+/// A claim's other parameters are $2 holder, $3 lease in seconds and $5 token.
+const CLAIM: Params = Params {
+    limit: "$1",
+    mark: "$4",
+    ids: "$6",
+    types: "$7",
+    small: "$8",
+    until: DUE_NOW,
+    lock: " for no key update skip locked",
+};
 const PICK: Params =
-    Params { limit: "$1", mark: "$2", ids: "$3", types: "$4", small: "$5", until: DUE_NOW };
+    Params { limit: "$1", mark: "$2", ids: "$3", types: "$4", small: "$5", until: DUE_NOW, lock: "" };
 const EARLIEST: Params =
-    Params { limit: "1", mark: "$1", ids: "$2", types: "$3", small: "$4", until: "< 'infinity'" };
+    Params { limit: "1", mark: "$1", ids: "$2", types: "$3", small: "$4", until: "< 'infinity'", lock: "" };
+
+/// A method of [`Rows`] that chooses jobs.
+pub(super) type Choice = fn(&Rows<'_>, Listed) -> String;
 
 impl Builder<'_> {
-    /// $2 holder, $3 lease in seconds, $5 the token, and [`CLAIM`].
+    /// Claims waiting jobs and those whose lease expired. Names the suspects among them instead of claiming them. The
+    /// suspect that crashed a worker last has the latest expiry and is named last, so it can't keep the others waiting.
+    pub(super) fn claim_due(&self, types: Listed) -> String {
+        self.claim_rows(&self.rows(&self.due_columns(true), &CLAIM).due(types))
+    }
+
+    /// Claims the job whose id is $6, even if it's a suspect.
+    pub(super) fn claim_one(&self) -> String {
+        self.claim_rows(&self.rows(&self.due_columns(false), &CLAIM).by_id())
+    }
+
+    /// A cheaper claim for waiting jobs. It needs no join and no check for leases that expired too often. It checks the
+    /// status again, because a child table may be added at any time, and its rows can have the same ctids.
+    pub(super) fn claim_waiting(&self, choose: Choice, types: Listed) -> String {
+        let p = self.p;
+        if !p.has_index_per_state() || self.types.is_partitioned {
+            return self.claim_rows(&choose(&self.rows(&self.due_columns(true), &CLAIM), types));
+        }
+        let columns = format!("t.ctid as at, {} as id, {} as due", p.id(), p.run_at());
+        let sql = format!(
+            include_str!("claim/claim_waiting.sql"),
+            table = p.relation(),
+            set_claimed = self.set_claimed().join(",\n      "),
+            waiting_rows = nested(&choose(&self.rows(&columns, &CLAIM), types), 4),
+            status = p.status(),
+            ready = quote_literal(&p.states.ready),
+            job_columns = self.job_columns(),
+            timed = self.is_timed(),
+            run_at = p.run_at(),
+            max_payload = MAX_INLINE_PAYLOAD,
+            usual_path = self.usual_path_for_triggers(),
+        );
+        sql.trim_end().to_owned()
+    }
+
+    /// Claims the rows of a select of [`Builder::due_columns`], or marks them as failed if they have no attempt left.
     ///
     /// MATERIALIZED enforces the limit under every plan. If the subquery is inlined into a join, it may run again for
     /// every outer row: it once locked 61 rows with LIMIT 5.
-    pub(super) fn claim(&self, only: Only, is_typed: bool) -> String {
+    ///
+    /// Updating by ctid avoids a second lookup in the primary key. It's safe because this statement has the rows locked.
+    /// Id and partition are compared too, because a ctid is unique only within its partition. A row that another
+    /// transaction changed just before isn't in this snapshot, and waits for the next claim.
+    fn claim_rows(&self, due_rows: &str) -> String {
         let p = self.p;
-        let c = &p.columns;
-        if matches!(only, Only::Waiting | Only::DueAt)
-            && p.has_index_per_state()
-            && !self.types.is_partitioned
-        {
-            return self.claim_waiting(only, is_typed);
-        }
-        let suspect = match only {
-            Only::One => "false".to_owned(),
-            _ => format!("coalesce(({}) and ({}), false)", p.is_running(), p.is_suspect_when_expired()),
-        };
-        let columns = format!(
-            "{place}, {id} as id, {due} as due, ({running}) as expired, ({timed}) as timed,\n         \
-                      ({running}) and ({exhausted}) as exhausted,\n         \
-                      {suspect} as suspect, {lease_end} as lease_end",
-            lease_end = c.locked_until.as_ref().map_or_else(|| "0".to_owned(), |until| p.t(until)),
-            place = self.place(),
-            id = p.id(),
-            due = p.claim_order(),
-            running = p.is_running(),
-            timed = self.is_timed(),
-            exhausted = p.is_exhausted_when_expired(),
-        );
         let mut set = self.set_claimed();
-        if let Some(expiries) = &c.expiries {
+        if let Some(expiries) = &p.columns.expiries {
             set.push(format!("{} = {} + d.expired::int", quote_ident(expiries), p.t(expiries)));
         }
-        // Updating by ctid avoids a second lookup in the primary key. It's safe because this statement has the rows locked.
-        // Id and partition are compared too, because a ctid is unique only within its partition. A row that another
-        // transaction changed just before isn't in this snapshot, and waits for the next claim.
-        let ctes = format!(
-            "due as materialized (\n  {picked}\n\
-             ), taken as (\n  \
-               update {rel} t set {set}\n  from due d\n  where {at} and not d.exhausted and not d.suspect\n  {returning}\n\
-             ), gave_up as (\n  \
-               update {rel} t set {give_up}\n  from due d\n  where {at} and d.exhausted\n  \
-               returning 1\n\
-             )",
-            picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for no key update skip locked"),
-            at = self.is_at("d"),
-            rel = p.relation(),
-            set = set.join(", "),
-            returning = self.returning_claimed("d.expired", "d.timed", "d.due"),
-            give_up = self.set_given_up().join(", "),
-        );
-        // The job that crashed a worker last has the latest expiry. It goes last, so that it can't keep the others waiting.
-        let suspects = "(select json_agg(d.id::text order by d.lease_end)::text from due d \
-                        where d.suspect and not d.exhausted)";
-        self.read_claimed(&ctes, "from gave_up", suspects)
-    }
-
-    /// A cheaper claim for waiting jobs only. It needs no join and no check for leases that expired too often.
-    fn claim_waiting(&self, only: Only, is_typed: bool) -> String {
-        let p = self.p;
-        let columns = format!("t.ctid as at, {} as id, {} as due", p.id(), p.run_at());
-        let taken = format!(
-            "taken as (\n  update {rel} t set {set}\n  where t.ctid = any (array(select d.at from (\n  {picked}\n  ) d))\n    and coalesce({status}::text, '') = {ready}\n  {returning}\n)",
-            rel = p.relation(),
-            set = self.set_claimed().join(", "),
-            picked = self.due_rows(only, is_typed, &columns, &CLAIM, " for no key update skip locked"),
-            // Recheck the status: a child table may be added at any time, and its rows can have the same ctids.
-            status = p.status(),
-            ready = quote_literal(&p.states.ready),
-            returning = self.returning_claimed("false", &self.is_timed(), &p.run_at()),
-        );
-        self.read_claimed(&taken, "from (select) g where false", "null::text")
-    }
-
-    fn returning_claimed(&self, expired: &str, timed: &str, due: &str) -> String {
-        let c = &self.p.columns;
-        format!(
-            "returning {sent_id} as id, {token} as token, {job_type} as job_type, case when {small} then {payload} end as payload, {small} as small, {key} as key,\n            \
-                       {attempts} as attempts, {max} as max_attempts,\n            \
-                       {expired} as expired, {timed} as timed, date_part('epoch', {due}::timestamptz) as due, {idempotency_key} as idempotency_key",
-            sent_id = self.sent(Some(&c.id)),
-            token = self.p.claim_token(),
-            job_type = self.text_or_null(c.job_type.as_ref(), "text"),
-            payload = self.text_or_null(c.payload.as_ref(), "text"),
-            small = self.is_stored_small(),
-            key = self.text_or_null(c.key.as_ref(), "text"),
-            idempotency_key = self.text_or_null(c.idempotency_key.as_ref(), "text"),
-            attempts = self.sent(c.attempts.as_ref()),
-            max = self.sent(c.max_attempts.as_ref()),
-        )
-    }
-
-    /// Returns the jobs in `taken`, or one row without a job. `gave_up` is a FROM clause for the jobs marked failed.
-    /// `suspects` selects a JSON array with the ids of the jobs that were left to be claimed alone.
-    fn read_claimed(&self, ctes: &str, gave_up: &str, suspects: &str) -> String {
-        format!(
-            "with {ctes}\n\
-             select k.id, k.token, k.job_type, case when octet_length(k.payload) <= {MAX_INLINE_PAYLOAD} then k.payload end, k.key, k.attempts,\n       \
-                    k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took, not k.small or octet_length(k.payload) > {MAX_INLINE_PAYLOAD},\n       \
-                    {suspects}\n\
-             from (\n  \
-               select count(*)::text as n, ({TOOK} from (select count(*) from taken) t) as took,\n         \
-                      date_part('epoch', {LEASE_END})::text as until\n  {gave_up}\n\
-             ) g left join taken k on true\nwhere {usual_path}",
+        let sql = format!(
+            include_str!("claim/claim_due.sql"),
+            due_rows = nested(due_rows, 2),
+            table = p.relation(),
+            set_claimed = set.join(",\n      "),
+            is_same_row = self.is_at("d"),
+            job_columns = self.job_columns(),
+            set_given_up = self.set_given_up().join(",\n      "),
+            max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
-        )
+        );
+        sql.trim_end().to_owned()
+    }
+
+    fn due_columns(&self, marks_suspects: bool) -> String {
+        let (p, running) = (self.p, self.p.is_running());
+        let suspect = format!("coalesce(({running}) and ({}), false)", p.is_suspect_when_expired());
+        let lease_end = p.columns.locked_until.as_ref().map_or_else(|| "0".to_owned(), |until| p.t(until));
+        [
+            format!("{}, {} as id", self.place(), p.id()),
+            format!("{} as due", p.claim_order()),
+            format!("({running}) as expired"),
+            format!("({}) as timed", self.is_timed()),
+            format!("({running}) and ({}) as exhausted", p.is_exhausted_when_expired()),
+            format!("{} as suspect", if marks_suspects { &suspect } else { "false" }),
+            format!("{lease_end} as lease_end"),
+        ]
+        .join(",\n       ")
+    }
+
+    /// The columns of a claimed job that its handler gets.
+    fn job_columns(&self) -> String {
+        let (c, small) = (&self.p.columns, self.is_stored_small());
+        let text = |column: &Option<String>| self.text_or_null(column.as_ref(), "text");
+        let number = |column: &Option<String>| self.sent(column.as_ref());
+        [
+            format!("{} as id, {} as token", self.sent(Some(&c.id)), self.p.claim_token()),
+            format!("{} as job_type", text(&c.job_type)),
+            format!("case when {small} then {} end as payload", text(&c.payload)),
+            format!("{small} as small, {} as key", text(&c.key)),
+            format!("{} as attempts, {} as max_attempts", number(&c.attempts), number(&c.max_attempts)),
+            format!("{} as idempotency_key", text(&c.idempotency_key)),
+        ]
+        .join(",\n    ")
     }
 
     /// Whether a job became due later than it was created, so that no wake-up announced it.
@@ -213,20 +178,10 @@ impl Builder<'_> {
         set
     }
 
-    /// Whether the payload's stored size is small enough for the claim to read it. A compressed payload can still turn
-    /// out too large as text.
-    fn is_stored_small(&self) -> String {
-        let payload = self.p.columns.payload.as_ref();
-        payload.map_or_else(
-            || "true".to_owned(),
-            |c| format!("pg_column_size({}) <= {MAX_INLINE_PAYLOAD}", self.p.t(c)),
-        )
-    }
-
     /// The ids of the jobs that a claim would choose, without locking them.
-    pub(super) fn pick(&self, is_typed: bool) -> String {
+    pub(super) fn pick(&self, types: Listed) -> String {
         let columns = format!("{} as id, {} as due", self.p.id(), self.p.claim_order());
-        format!("select r.id::text from ({}) r", self.due_rows(Only::Due, is_typed, &columns, &PICK, ""))
+        format!("select r.id::text from (\n  {}\n) r", nested(&self.rows(&columns, &PICK).due(types), 2))
     }
 
     /// $1 the cap plus one. Counts ready jobs of types that aren't paused, and finds the age of the oldest.
@@ -251,148 +206,18 @@ impl Builder<'_> {
              (select extract(epoch from now() - min(r.run_at))::float8 from k cross join lateral (\n  {oldest}\n  ) r),\n       \
              (select count(*) >= {MAX_TYPES} from k)",
             queue = quote_literal(&p.table),
-            each = self.ready_of_type("1", &all, "", ""),
-            oldest = self.ready_of_type(&format!("{run_at} as run_at"), &first, "", ""),
+            each = self.rows("1", &all).ready_of_type(""),
+            oldest = self.rows(&format!("{run_at} as run_at"), &first).ready_of_type(""),
         )
     }
 
     /// Seconds until the next job is due.
-    pub(super) fn earliest(&self, only: Only, is_typed: bool) -> String {
+    pub(super) fn earliest(&self, choose: Choice, types: Listed) -> String {
         let columns = format!("{} as id, {} as due", self.p.id(), self.p.due());
         format!(
-            "select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text\nfrom ({}) r",
-            self.due_rows(only, is_typed, &columns, &EARLIEST, "")
-        )
-    }
-
-    /// Selects the first jobs in claim order, or by due time if `at.until` includes future jobs. With `is_typed`, the
-    /// types parameter lists the types to include. Otherwise it lists the types to skip.
-    pub(super) fn due_rows(
-        &self,
-        only: Only,
-        is_typed: bool,
-        columns: &str,
-        at: &Params,
-        lock: &str,
-    ) -> String {
-        let p = self.p;
-        let Params { limit, mark, ids, types, until, .. } = at;
-        let id = p.id();
-        let job_type = self.text_or_null(p.columns.job_type.as_ref(), "text");
-        let when = match only {
-            Only::DueAt => {
-                format!("= any (array(select to_timestamp(s) from unnest({mark}::float8[]) s))")
-            }
-            _ => format!(">= to_timestamp({mark}::float8)"),
-        };
-        let rows = |state: &str, due: &str, which: &str| {
-            format!(
-                "select {columns}\n  from {rel} t\n  where {state} and {due} {until} and {due} {when}{which}\n  \
-                 order by {due}, {id}\n  limit {limit}{lock}",
-                rel = p.relation(),
-            )
-        };
-        let (live, due) = (p.live(), p.due());
-        let other_types = format!(" and coalesce({job_type}, '') <> all ({types}::text[])");
-        let wanted = self.not_skipped(at, if is_typed { "" } else { &other_types });
-        let of_types =
-            if is_typed { format!(" and {job_type} = any ({types}::text[])") } else { String::new() };
-        let all_wanted = format!("{wanted}{of_types}");
-        let ready = match only {
-            Only::One => return rows(&live, &due, &format!(" and {id} = {ids}::text::{}", self.types.id)),
-            // Look up each type separately, so that an index on type and due time finds a rare type no matter how many
-            // other jobs are ahead.
-            Only::Due | Only::Waiting if is_typed => format!(
-                "select r.* from unnest({types}::text[]) k(job_type) cross join lateral (\n  {}\n  ) r\n  \
-                 order by r.due, r.id limit {limit}",
-                self.ready_of_type(columns, at, lock, &wanted)
-            ),
-            _ if !p.has_index_per_state() => return rows(&live, &due, &all_wanted),
-            _ => rows(&p.is_ready(), &p.run_at(), &all_wanted),
-        };
-        if matches!(only, Only::Waiting | Only::DueAt) {
-            return ready;
-        }
-        // The due-time indexes cover only ready jobs, because indexing running jobs would slow down every claim. The
-        // few expired leases come from the lease index. A lease that expired after the last selected job was due can't
-        // make the cut, so that range isn't scanned: an old snapshot may keep millions of dead entries there.
-        let leased = p.columns.locked_until.as_ref().map_or_else(String::new, |end| {
-            let leased = if p.keeps_place() && *until == DUE_NOW {
-                self.expired_in_place(columns, &p.t(end), at, lock, &all_wanted)
-            } else {
-                let end = p.t(end);
-                let is_next = format!(
-                    "{all_wanted} and {end} <= coalesce((select max(w.due) from w having count(*) >= {limit}), 'infinity')"
-                );
-                rows(&p.is_running(), &end, &is_next)
-            };
-            format!("\n  union all select e.* from (\n  {leased}\n  ) e")
-        });
-        format!(
-            "with w as materialized (\n  {ready}\n  )\n  select r.* from (\n  select w.* from w{leased}\n  ) r order by r.due, r.id limit {limit}"
-        )
-    }
-
-    /// An ` and …` clause that excludes the jobs a claim must skip. Usually there are none, and the server checks for
-    /// that case once instead of per row.
-    fn not_skipped(&self, at: &Params, other_types: &str) -> String {
-        let Params { ids, types, small, .. } = at;
-        if ids.is_empty() {
-            return String::new();
-        }
-        format!(
-            " and ((select cardinality({ids}::text[]) + cardinality({types}::text[]) + {small}::int8 = 0)\n    \
-             or {id}::text <> all ({ids}::text[]){other_types}\n    \
-             and ({small}::int8 = 0 or coalesce({is_small} and octet_length({payload}) <= {MAX_INLINE_PAYLOAD}, true)))",
-            id = self.p.id(),
-            is_small = self.is_stored_small(),
-            payload = self.text_or_null(self.p.columns.payload.as_ref(), "text")
-        )
-    }
-
-    /// Running jobs with an expired or missing lease, by due time. No index has that order, so only a subset is sorted.
-    fn expired_in_place(
-        &self,
-        columns: &str,
-        until: &str,
-        at: &Params,
-        lock: &str,
-        wanted: &str,
-    ) -> String {
-        let (p, Params { limit, mark, .. }) = (self.p, at);
-        let (id, place, rel, running) = (p.id(), p.run_at(), p.relation(), p.is_running());
-        let some = |lease: &str| {
-            format!(
-                "(select {id} from {rel} t where {running} and {lease} and {place} <= now(){wanted}\n    \
-                 order by {until} limit {MAX_EXPIRED})"
-            )
-        };
-        format!(
-            "select {columns}\n  from {rel} t\n  where {id} = any (array(\n    {expired}\n    union all {unleased}))\n    \
-             and {running_by_key} and {due} <= now()\n  order by {place}, {id}\n  limit {limit}{lock}",
-            expired = some(&format!("{until} <= now() and {until} >= to_timestamp({mark}::float8)")),
-            unleased = some(&format!("{until} is null")),
-            running_by_key = p.is_running_by_key(),
-            due = p.due(),
-        )
-    }
-
-    /// The first ready jobs of type `k.job_type`.
-    ///
-    /// The row comparison forces the planner to use the index on type and due time. With `job_type = …`, it would pick
-    /// the index on due time alone, because it expects every type to be frequent.
-    fn ready_of_type(&self, columns: &str, at: &Params, lock: &str, skipped: &str) -> String {
-        let (p, Params { limit, mark, .. }) = (self.p, at);
-        let (compare, last) = at.until.split_once(' ').unwrap_or_default();
-        let job_type = self.text_or_null(p.columns.job_type.as_ref(), "text");
-        let run_at = p.run_at();
-        format!(
-            "select {columns}\n  from {rel} t\n  where {ready} and ({job_type}, {run_at}) >= (k.job_type, to_timestamp({mark}::float8))\n    \
-             and ({job_type}, {run_at}) {compare} (k.job_type, {last}::timestamptz){skipped}\n  \
-             order by {job_type}, {run_at}, {id}\n  limit {limit}{lock}",
-            rel = p.relation(),
-            ready = p.is_ready(),
-            id = p.id(),
+            "select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text\n\
+             from (\n  {}\n) r",
+            nested(&choose(&self.rows(&columns, &EARLIEST), types), 2)
         )
     }
 }

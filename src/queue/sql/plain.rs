@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::claim::{DUE_NOW, Only, Params};
+use super::due_rows::{DUE_NOW, Listed, Params, nested};
 use super::library::lockers_of;
 use super::{Builder, MAX_ATTEMPTS};
 use crate::model::{JobAction, JobState};
@@ -178,10 +178,11 @@ impl Builder<'_> {
     pub(super) fn locked_rows(&self) -> String {
         let p = self.p;
         let columns = format!("t.xmax as x, {} as id, {} as due", p.id(), p.claim_order());
-        let first = Params { limit: "$1", mark: "$2", ids: "", types: "", small: "", until: DUE_NOW };
+        let first =
+            Params { limit: "$1", mark: "$2", ids: "", types: "", small: "", until: DUE_NOW, lock: "" };
         lockers_of(&format!(
             "select d.x from ({}) d",
-            self.due_rows(Only::Due, false, &columns, &first, "")
+            nested(&self.rows(&columns, &first).due(Listed::AllBut), 2)
         ))
     }
 

@@ -1,0 +1,28 @@
+with due as materialized (
+  {due_rows}
+), taken as (
+  update {table} t
+  set {set_claimed}
+  from due d
+  where {is_same_row} and not d.exhausted and not d.suspect
+  returning {job_columns},
+    d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due
+), gave_up as (
+  update {table} t
+  set {set_given_up}
+  from due d
+  where {is_same_row} and d.exhausted
+  returning 1
+)
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= {max_payload} then k.payload end, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
+       not k.small or octet_length(k.payload) > {max_payload},
+       (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted)
+from (
+  select count(*)::text as n,
+         (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
+          from (select count(*) from taken) t) as took,
+         date_part('epoch', now() + make_interval(secs => $3))::text as until
+  from gave_up
+) g left join taken k on true
+where {usual_path}

@@ -1,0 +1,245 @@
+//! Selects that choose the first jobs in claim order, each by an index.
+
+use super::Builder;
+
+/// Largest payload that is sent with the claim, in bytes. Larger ones are fetched when the job starts.
+pub(super) const MAX_INLINE_PAYLOAD: u32 = 65_536;
+
+/// Maximum number of expired leases that a claim considers, earliest expiry first.
+const MAX_EXPIRED: u32 = 1_000;
+
+pub(super) const DUE_NOW: &str = "<= now()";
+
+/// The parameters of a statement, and how it reads its rows.
+pub(super) struct Params {
+    pub limit: &'static str,
+    /// Skip jobs that were due before this time, in seconds since 1970.
+    pub mark: &'static str,
+    /// Ids to skip, or the id for [`Rows::by_id`]. With an empty text, no job is skipped.
+    pub ids: &'static str,
+    pub types: &'static str,
+    /// 1 skips jobs whose payload is too large to come with the claim.
+    pub small: &'static str,
+    /// The comparison applied to the due time, such as `<= now()`.
+    pub until: &'static str,
+    /// The locking clause with a leading space, or nothing.
+    pub lock: &'static str,
+}
+
+/// The meaning of [`Params::types`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Listed {
+    AllBut,
+    Only,
+}
+
+/// Selects of `columns`, which must include `id` and `due`.
+pub(super) struct Rows<'a> {
+    b: &'a Builder<'a>,
+    columns: &'a str,
+    at: &'a Params,
+}
+
+/// Indents all lines but the first. Line breaks in quoted names and literals are left alone.
+pub(super) fn nested(sql: &str, spaces: usize) -> String {
+    let (mut out, mut quote) = (String::new(), None);
+    for c in sql.trim_end().chars() {
+        out.push(c);
+        match (c, quote) {
+            ('\n', None) => out.extend(std::iter::repeat_n(' ', spaces)),
+            ('\'' | '"', None) => quote = Some(c),
+            (_, Some(open)) if c == open => quote = None,
+            _ => {}
+        }
+    }
+    out
+}
+
+impl Builder<'_> {
+    pub(super) fn rows<'a>(&'a self, columns: &'a str, at: &'a Params) -> Rows<'a> {
+        Rows { b: self, columns, at }
+    }
+
+    /// Whether the payload's stored size is small enough for the claim to read it. A compressed payload can still turn
+    /// out too large as text.
+    pub(super) fn is_stored_small(&self) -> String {
+        let payload = self.p.columns.payload.as_ref();
+        payload.map_or_else(
+            || "true".to_owned(),
+            |c| format!("pg_column_size({}) <= {MAX_INLINE_PAYLOAD}", self.p.t(c)),
+        )
+    }
+}
+
+impl Rows<'_> {
+    /// Waiting jobs, and those whose lease expired.
+    pub(super) fn due(&self, types: Listed) -> String {
+        let p = self.b.p;
+        if types == Listed::AllBut && !p.has_index_per_state() {
+            return self.waiting(types);
+        }
+        let expired = p.columns.locked_until.as_ref().map(|until| self.expired(&p.t(until), types));
+        let add = |expired: String| {
+            format!("\n  union all select e.* from (\n    {}\n  ) e", nested(&expired, 4))
+        };
+        format!(
+            include_str!("claim/ready_and_expired.sql"),
+            ready = nested(&self.waiting(types), 2),
+            expired = expired.map(add).unwrap_or_default(),
+            limit = self.at.limit,
+        )
+    }
+
+    /// Waiting jobs. If they share their index with running jobs, expired leases may be among them.
+    ///
+    /// Each wanted type is looked up separately, so that an index on type and due time finds a rare type no matter how
+    /// many other jobs are ahead.
+    pub(super) fn waiting(&self, types: Listed) -> String {
+        match types {
+            Listed::AllBut => self.by_due_time(&self.since_mark(), &self.filter(types)),
+            Listed::Only => format!(
+                include_str!("claim/ready_of_types.sql"),
+                types = self.at.types,
+                ready_of_type = nested(&self.ready_of_type(&self.not_skipped("")), 2),
+                limit = self.at.limit,
+            ),
+        }
+    }
+
+    /// Waiting jobs that became due at exactly the times in [`Params::mark`], which is an array here.
+    pub(super) fn waiting_at(&self, types: Listed) -> String {
+        let times =
+            format!("= any (array(select to_timestamp(s) from unnest({}::float8[]) s))", self.at.mark);
+        self.by_due_time(&times, &self.filter(types))
+    }
+
+    /// The job whose id is in [`Params::ids`], if it's due.
+    pub(super) fn by_id(&self) -> String {
+        let p = self.b.p;
+        let is_it = format!(" and {} = {}::text::{}", p.id(), self.at.ids, self.b.types.id);
+        self.in_order(&p.live(), &p.due(), &self.since_mark(), &is_it)
+    }
+
+    /// The first ready jobs of type `k.job_type`.
+    ///
+    /// The row comparison forces the planner to use the index on type and due time. With `job_type = …`, it would pick
+    /// the index on due time alone, because it expects every type to be frequent.
+    pub(super) fn ready_of_type(&self, filter: &str) -> String {
+        let (p, at) = (self.b.p, self.at);
+        let (compare, last) = at.until.split_once(' ').unwrap_or_default();
+        format!(
+            include_str!("claim/ready_of_type.sql"),
+            columns = self.columns,
+            table = p.relation(),
+            ready = p.is_ready(),
+            job_type = self.job_type(),
+            run_at = p.run_at(),
+            mark = at.mark,
+            compare = compare,
+            last = last,
+            filter = filter,
+            id = p.id(),
+            limit = at.limit,
+            lock = at.lock,
+        )
+    }
+
+    /// Running jobs whose lease expired, to be merged with the ready jobs in `w`.
+    ///
+    /// The due-time indexes cover only ready jobs, because indexing running jobs would slow down every claim. The few
+    /// expired leases come from the lease index. A lease that expired after the last ready job was due can't make the
+    /// cut, so that range isn't scanned: an old snapshot may keep millions of dead entries there.
+    fn expired(&self, until: &str, types: Listed) -> String {
+        let (p, at, filter) = (self.b.p, self.at, self.filter(types));
+        if p.keeps_place() && at.until == DUE_NOW {
+            return self.expired_in_place(until, &filter);
+        }
+        let last_ready = format!("(select max(w.due) from w having count(*) >= {})", at.limit);
+        let filter = format!("{filter}\n  and {until} <= coalesce({last_ready}, 'infinity')");
+        self.in_order(&p.is_running(), until, &self.since_mark(), &filter)
+    }
+
+    /// Running jobs with an expired or missing lease, by due time. No index has that order, so only a subset is sorted.
+    fn expired_in_place(&self, until: &str, filter: &str) -> String {
+        let (p, at) = (self.b.p, self.at);
+        format!(
+            include_str!("claim/expired_in_place.sql"),
+            columns = self.columns,
+            table = p.relation(),
+            id = p.id(),
+            running = p.is_running(),
+            until = until,
+            mark = at.mark,
+            place = p.run_at(),
+            filter = nested(filter, 5),
+            most = MAX_EXPIRED,
+            running_by_key = p.is_running_by_key(),
+            due = p.due(),
+            limit = at.limit,
+            lock = at.lock,
+        )
+    }
+
+    /// Reads the index that has the waiting jobs of all types.
+    fn by_due_time(&self, since: &str, filter: &str) -> String {
+        let p = self.b.p;
+        if p.has_index_per_state() {
+            self.in_order(&p.is_ready(), &p.run_at(), since, filter)
+        } else {
+            self.in_order(&p.live(), &p.due(), since, filter)
+        }
+    }
+
+    fn in_order(&self, state: &str, due: &str, since: &str, filter: &str) -> String {
+        format!(
+            include_str!("claim/rows_in_order.sql"),
+            columns = self.columns,
+            table = self.b.p.relation(),
+            state = state,
+            due = due,
+            until = self.at.until,
+            since = since,
+            filter = filter,
+            id = self.b.p.id(),
+            limit = self.at.limit,
+            lock = self.at.lock,
+        )
+    }
+
+    fn since_mark(&self) -> String {
+        format!(">= to_timestamp({}::float8)", self.at.mark)
+    }
+
+    fn job_type(&self) -> String {
+        self.b.text_or_null(self.b.p.columns.job_type.as_ref(), "text")
+    }
+
+    /// An ` and …` clause for the jobs that a claim may take.
+    fn filter(&self, types: Listed) -> String {
+        let (job_type, list) = (self.job_type(), self.at.types);
+        match types {
+            Listed::AllBut => {
+                self.not_skipped(&format!(" and coalesce({job_type}, '') <> all ({list}::text[])"))
+            }
+            Listed::Only => format!("{}\n  and {job_type} = any ({list}::text[])", self.not_skipped("")),
+        }
+    }
+
+    /// An ` and …` clause that excludes the jobs a claim must skip. Usually there are none, and the server checks for
+    /// that case once instead of per row.
+    fn not_skipped(&self, other_types: &str) -> String {
+        let Params { ids, types, small, .. } = self.at;
+        if ids.is_empty() {
+            return String::new();
+        }
+        let payload = self.b.text_or_null(self.b.p.columns.payload.as_ref(), "text");
+        let is_small =
+            format!("{} and octet_length({payload}) <= {MAX_INLINE_PAYLOAD}", self.b.is_stored_small());
+        format!(
+            "\n  and ((select cardinality({ids}::text[]) + cardinality({types}::text[]) + {small}::int8 = 0)\
+             \n    or {id}::text <> all ({ids}::text[]){other_types}\
+             \n    and ({small}::int8 = 0 or coalesce({is_small}, true)))",
+            id = self.b.p.id(),
+        )
+    }
+}
