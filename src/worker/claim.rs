@@ -30,7 +30,7 @@ impl Run {
             return;
         }
         while let Some(at) = self.next_queue() {
-            if self.free_to_claim().is_none() {
+            if self.sessions.free_to_claim().is_none() {
                 return;
             }
             let requested: usize = self.served.iter().map(ServedQueue::requested_jobs).sum();
@@ -51,23 +51,19 @@ impl Run {
             if limit == 0 {
                 return;
             }
-            let Some((id, session)) = self.free_to_claim() else { return };
+            let Some((id, session)) = self.sessions.free_to_claim() else { return };
             self.turn = at + 1;
             let sent = self.new_claim(at, limit, (!session.is_behind_pooler()).then(|| session.pid()));
             self.send_claim(id, session, sent);
         }
     }
 
-    pub(super) fn free_to_claim(&self) -> Option<(SessionId, Arc<Session>)> {
-        self.slots.iter().filter(|slot| !slot.claiming).find_map(|slot| slot.live())
-    }
-
     pub(super) fn send_claim(&mut self, id: SessionId, session: Arc<Session>, sent: SentClaim) {
-        self.slots[id.slot].claiming = true;
+        self.sessions.slots[id.slot].claiming = true;
         let served = &mut self.served[sent.queue];
         served.claims.push(sent.clone());
         let queue = served.queue.clone();
-        self.answers.add(id, async move {
+        self.sessions.answers.add(id, async move {
             let outcome = match &sent.suspect {
                 Some(job) => queue.claim_by_id(&session, &sent.request, job).await,
                 None => queue.claim_unsuspected(&session, &sent.request).await,
@@ -87,7 +83,7 @@ impl Run {
     /// limit, so that they don't pile up.
     pub(super) fn room(&self) -> usize {
         let s = self.setup.settings;
-        let stock = 2 * s.batch * self.slots.len();
+        let stock = 2 * s.batch * self.sessions.slots.len();
         let time = AHEAD.min(s.lease / AHEAD_OF_LEASE);
         let ahead = self.pace.begun_within(time, s.concurrency).min(stock);
         let at_work = self.tasks.len() + self.inflight.waiting();
@@ -132,13 +128,6 @@ impl Run {
         ids
     }
 
-    fn finish_claiming(&mut self, id: SessionId) {
-        let slot = &mut self.slots[id.slot];
-        if slot.id == id {
-            slot.claiming = false;
-        }
-    }
-
     pub(super) fn claim_answered(
         &mut self,
         id: SessionId,
@@ -146,7 +135,7 @@ impl Run {
         took: Duration,
         outcome: Result<Claim, Error>,
     ) {
-        self.finish_claiming(id);
+        self.sessions.finish_claiming(id);
         let served = &mut self.served[sent.queue];
         let Some(open) = served.claims.iter().position(|c| c.request.token == sent.request.token) else {
             return;
@@ -170,7 +159,7 @@ impl Run {
         };
         let (took, taken) = (claim.took, claim.jobs.len() + claim.gave_up as usize + claim.suspects.len());
         self.suspects.add(sent.queue, std::mem::take(&mut claim.suspects), Instant::now());
-        self.backoff = Backoff::default();
+        self.sessions.backoff = Backoff::default();
         self.budget.spend(claim.jobs.len() as u64);
         if sent.suspect.is_none() {
             served.move_mark(&sent, &claim, taken >= sent.request.limit);
@@ -296,18 +285,18 @@ impl Run {
         }
         // If another claim is in flight or about to be sent, leave the next-due check to that claim.
         let is_last = served.claims.is_empty() && !served.must_claim_again(Instant::now());
-        let Some((id, session)) = self.slots[id.slot].live().filter(|_| is_last) else {
+        let Some((id, session)) = self.sessions.slots[id.slot].live().filter(|_| is_last) else {
             if !got_jobs {
                 self.report_claim(at, ClaimOutcome::Empty, 0, claim_took);
             }
             return;
         };
         served.checking_next_due = true;
-        self.slots[id.slot].claiming = true;
+        self.sessions.slots[id.slot].claiming = true;
         let (from, only_waiting) = served.plan_next_due_check(sent, Instant::now());
         let (queue, which) = (served.queue.clone(), sent.request.which.clone());
         let check = NextDueCheck { queue: at, got_jobs, only_waiting, claim_took };
-        self.answers.add(id, async move {
+        self.sessions.answers.add(id, async move {
             let earliest = queue.next_due(&session, from, &which, only_waiting).await;
             Outcome::NextDueChecked(check, earliest)
         });
@@ -320,7 +309,7 @@ impl Run {
         check: &NextDueCheck,
         earliest: Result<NextDue, Error>,
     ) {
-        self.finish_claiming(id);
+        self.sessions.finish_claiming(id);
         let now = Instant::now();
         let served = &mut self.served[check.queue];
         served.checking_next_due = false;
@@ -355,18 +344,21 @@ impl Run {
     /// Reports recovery from a lost listen session, once a claim sent after the reconnect has succeeded on every queue.
     /// Draining the backlog may take much longer.
     fn report_recovery(&mut self, sent: &SentClaim, jobs: u64) {
-        let Some(reconnect) = self.reconnect.as_mut().filter(|r| sent.sent_at >= r.back_at) else { return };
+        let Some(reconnect) = self.listening.reconnect.as_mut().filter(|r| sent.sent_at >= r.back_at)
+        else {
+            return;
+        };
         reconnect.jobs += jobs;
         reconnect.waits_for.retain(|at| *at != sent.queue);
-        let Some(reconnect) = self.reconnect.take_if(|r| r.waits_for.is_empty()) else { return };
+        let Some(reconnect) = self.listening.reconnect.take_if(|r| r.waits_for.is_empty()) else { return };
         let took = reconnect.lost_at.elapsed();
-        self.recovery.record(took);
+        self.listening.recovery.record(took);
         self.emit(WorkerEvent::Recovered(Recovery {
             phases: reconnect.phases,
             scanned_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
             jobs: reconnect.jobs,
         }));
-        self.heartbeat_at = Instant::now();
+        self.heartbeat.at = Instant::now();
     }
 
     fn claim_failed(&mut self, id: SessionId, at: usize, error: &Error, took: Duration) {
@@ -379,18 +371,18 @@ impl Run {
         }
         // The first failure shows up on dashboards at once.
         if !std::mem::replace(&mut served.is_failing, true) {
-            self.heartbeat_at = Instant::now();
+            self.heartbeat.at = Instant::now();
         }
         served.claims_refused = error.is_lasting();
         if error.needs_new_session() {
-            self.session_lost(id, error);
+            self.sessions.lost(id, error);
         } else {
             let is_locked = error.trouble() == Trouble::Locked;
             let pause = match (is_locked, served.locked_until) {
                 // Most locks are short, so wait once more before other queues get the session to themselves.
                 (true, None) => Duration::ZERO,
                 (true, Some(_)) => CONTENDED_PAUSE,
-                (false, _) => self.backoff.next_pause(),
+                (false, _) => self.sessions.backoff.next_pause(),
             };
             let next = Instant::now() + pause;
             served.locked_until = is_locked.then_some(next);
@@ -402,11 +394,11 @@ impl Run {
     }
 
     async fn decide_budget(&mut self, at: usize, now: Instant) {
-        let Some((id, session)) = self.session() else { return };
+        let Some((id, session)) = self.sessions.any() else { return };
         let median = self.served[at].stats.claim.percentiles(self.budget.age(now)).p50;
         let decided = match queue::read_load(&session).await {
             Ok(load) => self.budget.decide(&load, median, now),
-            Err(error) if error.is_session_lost() => return self.session_lost(id, &error),
+            Err(error) if error.is_session_lost() => return self.sessions.lost(id, &error),
             Err(error) => self.budget.wait(format!("could not read the load: {}", error.details())),
         };
         if let Some(why) = decided {

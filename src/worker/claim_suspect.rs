@@ -25,7 +25,9 @@ impl Run {
             None => self.tasks.len() < self.setup.settings.concurrency || self.room() > 0,
         };
         let may_claim = has_room && self.served[at].allows_another_claim();
-        let Some((session_id, session)) = self.free_to_claim().filter(|_| may_claim) else { return };
+        let Some((session_id, session)) = self.sessions.free_to_claim().filter(|_| may_claim) else {
+            return;
+        };
         self.suspects.current = self.suspects.waiting.pop_front();
         let sent = SentClaim {
             queue: at,

@@ -11,10 +11,10 @@ impl Run {
         if !self.history.is_due || self.history.is_in_flight {
             return;
         }
-        let Some((id, session)) = self.session() else { return };
+        let Some((id, session)) = self.sessions.any() else { return };
         (self.history.is_due, self.history.is_in_flight) = (false, true);
         let (queues, asks_server) = (self.queues(), self.history.watch.asks_server());
-        self.answers.add(id, async move {
+        self.sessions.answers.add(id, async move {
             Outcome::HistoryRead(HistoryPoint::read(&session, &queues, asks_server).await)
         });
     }

@@ -32,7 +32,7 @@ impl Run {
             }
             let sent = Instant::now();
             let lease = self.setup.settings.lease;
-            let live = self.session();
+            let live = self.sessions.any();
             let outcome = match &live {
                 Some((_, session)) => self.served[at].queue.renew(session, &due, lease).await,
                 None => Err(Error::Deadline(Duration::ZERO)),
@@ -58,7 +58,7 @@ impl Run {
                     if let Some((id, _)) = live
                         && error.needs_new_session()
                     {
-                        self.session_lost(id, &error);
+                        self.sessions.lost(id, &error);
                     }
                     for (id, _) in due {
                         self.inflight.renew_again(&(at, id));
@@ -72,7 +72,7 @@ impl Run {
     /// Gives back jobs that have waited for a third of their lease: the handlers are slower than expected, and another worker
     /// may be free. Skips tables without a token column, where giving a job back would cost it an attempt.
     async fn give_back_waiting(&mut self, now: Instant) {
-        let Some((_, session)) = self.session() else { return };
+        let Some((_, session)) = self.sessions.any() else { return };
         for at in 0..self.served.len() {
             let waiting: Vec<Giveback> = self.inflight.waiting_long(at, now).collect();
             let queue = self.served[at].queue.clone();
@@ -96,7 +96,7 @@ impl Run {
             self.asleep += slept;
             self.inflight.add_sleep(slept);
             // Claims in flight were sent before the machine slept, so their leases may have expired, too.
-            self.drop_sessions();
+            self.sessions.drop_all();
             self.undo_claims();
         }
         let overdue = self.inflight.overdue(Instant::now());
@@ -164,7 +164,7 @@ impl Run {
             held: self.inflight.in_queue(at).map(|(id, job)| (id.to_owned(), job.token.clone())).collect(),
         };
         let (setup, queue) = (self.setup.clone(), self.served[at].queue.clone());
-        self.answers.add(SessionId::default(), async move {
+        self.sessions.answers.add(SessionId::default(), async move {
             let jobs = undo(&setup, &queue, &lost).await;
             Outcome::ClaimUndone(at, jobs)
         });

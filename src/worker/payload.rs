@@ -26,11 +26,11 @@ impl Run {
         if !self.inflight.has_large() {
             return;
         }
-        let Self { inflight, payload_session, answers, setup, served, .. } = self;
+        let Self { inflight, sessions, setup, served, .. } = self;
         inflight.fetch_next(MOST_BYTES, |key, token| {
             let (setup, queue, session) =
-                (setup.clone(), served[key.0].queue.clone(), payload_session.take());
-            answers.add(SessionId::default(), async move {
+                (setup.clone(), served[key.0].queue.clone(), sessions.for_payloads.take());
+            sessions.answers.add(SessionId::default(), async move {
                 let (payload, session) = fetch(&setup, &queue, session, &key.1, &token).await;
                 Outcome::PayloadFetched(key, token, payload, session)
             })

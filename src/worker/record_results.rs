@@ -1,7 +1,6 @@
 //! Records the results of jobs, many at a time.
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::task::{Id, JoinError};
@@ -13,7 +12,7 @@ use super::run::{HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
 use crate::model::WorkerEvent;
-use crate::postgres::{Error, Session};
+use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
 
 /// How long a result may wait to be batched with other results.
@@ -73,23 +72,20 @@ impl Run {
     }
 
     pub(super) fn next_record(&self) -> Option<Instant> {
-        let first =
-            self.inflight.ended_since().filter(|_| self.free_session().is_some()).map(|at| at + FLUSH);
+        let first = self
+            .inflight
+            .ended_since()
+            .filter(|_| self.sessions.free_to_record().is_some())
+            .map(|at| at + FLUSH);
         first.into_iter().chain(self.inflight.next_retry()).min()
     }
 
-    /// A session that isn't recording a batch, preferably one that isn't claiming either.
-    fn free_session(&self) -> Option<(SessionId, Arc<Session>)> {
-        let free = self.slots.iter().filter(|slot| slot.session.is_some() && slot.recording == 0);
-        free.min_by_key(|slot| slot.claiming)?.live()
-    }
-
     fn send_results(&mut self) -> bool {
-        let Some((id, session)) = self.free_session() else { return false };
+        let Some((id, session)) = self.sessions.free_to_record() else { return false };
         for (at, results) in self.take_results() {
             let (queue, session) = (self.served[at].queue.clone(), session.clone());
-            self.slots[id.slot].recording += 1;
-            self.answers.add(id, async move {
+            self.sessions.slots[id.slot].recording += 1;
+            self.sessions.answers.add(id, async move {
                 let outcome = results.record(&queue, &session).await;
                 if results.has_due_jobs() && outcome.is_ok() {
                     let _ = queue.wake(&session).await;
@@ -194,7 +190,7 @@ impl Run {
         error: &Error,
     ) {
         if error.is_session_lost() {
-            self.session_lost(session, error);
+            self.sessions.lost(session, error);
         } else if results.kind == Kind::Deleted && (error.is_about_a_row() || error.is_lasting()) {
             // A foreign key may refer to the row, or the role may have lost its grant. A job must not run again just
             // because it can't be deleted, so this queue's done jobs are kept from now on.

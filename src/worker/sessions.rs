@@ -7,14 +7,133 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
+use futures_util::future::join_all;
 use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::timeout;
 
+use super::Setup;
 use super::handler::HandlerError;
 use super::inflight::Key;
 use super::results::JobResults;
 use crate::model::ScanReason;
-use crate::postgres::{Error, Session};
+use crate::postgres::{Backoff, Error, Session};
 use crate::queue::{Claim, ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};
+
+/// How long to wait for a response after the worker has been asked to stop.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
+
+pub(super) struct Sessions {
+    pub slots: Vec<SessionSlot>,
+    pub answers: Answers,
+    pub backoff: Backoff,
+    /// The session for large payloads. A running fetch takes it out of this field.
+    pub for_payloads: Option<Session>,
+}
+
+impl Sessions {
+    /// Creates `count` slots, and puts `first` into one of them.
+    pub(super) fn new(count: usize, first: Session) -> Self {
+        let slot = |slot| SessionSlot { id: SessionId { slot, serial: 0 }, ..SessionSlot::default() };
+        let mut sessions = Self {
+            slots: (0..count.max(1)).map(slot).collect(),
+            answers: Answers::default(),
+            backoff: Backoff::default(),
+            for_payloads: None,
+        };
+        sessions.connected(0, first);
+        sessions
+    }
+
+    pub(super) fn any(&self) -> Option<(SessionId, Arc<Session>)> {
+        self.slots.iter().find_map(SessionSlot::live)
+    }
+
+    pub(super) fn free_to_claim(&self) -> Option<(SessionId, Arc<Session>)> {
+        self.slots.iter().filter(|slot| !slot.claiming).find_map(SessionSlot::live)
+    }
+
+    /// A session that isn't recording a batch, preferably one that isn't claiming either.
+    pub(super) fn free_to_record(&self) -> Option<(SessionId, Arc<Session>)> {
+        let free = self.slots.iter().filter(|slot| slot.session.is_some() && slot.recording == 0);
+        free.min_by_key(|slot| slot.claiming)?.live()
+    }
+
+    pub(super) fn finish_claiming(&mut self, id: SessionId) {
+        let slot = &mut self.slots[id.slot];
+        if slot.id == id {
+            slot.claiming = false;
+        }
+    }
+
+    pub(super) fn finish_recording(&mut self, id: SessionId) {
+        let slot = &mut self.slots[id.slot];
+        if slot.id == id {
+            slot.recording -= 1;
+        }
+    }
+
+    /// Connects each slot that has no session, once its back-off has elapsed.
+    pub(super) fn connect_missing(&mut self, setup: &Setup, now: Instant) {
+        for slot in &mut self.slots {
+            if slot.session.is_some() || slot.connecting || slot.reconnect_at.is_some_and(|at| at > now) {
+                continue;
+            }
+            slot.connecting = true;
+            let (setup, id) = (setup.clone(), slot.id);
+            self.answers.add(id, async move { Outcome::Connected(super::connect(&setup).await) });
+        }
+    }
+
+    pub(super) fn next_reconnect(&self) -> Option<Instant> {
+        let waiting = self.slots.iter().filter(|slot| slot.session.is_none() && !slot.connecting);
+        waiting.filter_map(|slot| slot.reconnect_at).min()
+    }
+
+    pub(super) fn connected(&mut self, at: usize, session: Session) {
+        let slot = &mut self.slots[at];
+        let id = SessionId { slot: at, serial: slot.id.serial + 1 };
+        let ended = session.wait_ended();
+        *slot = SessionSlot { session: Some(Arc::new(session)), id, ..SessionSlot::default() };
+        self.answers.add(id, async move { Outcome::SessionEnded(Error::Statement(ended.await)) });
+    }
+
+    pub(super) fn connect_failed(&mut self, at: usize) {
+        let slot = &mut self.slots[at];
+        slot.connecting = false;
+        slot.reconnect_at = Some(Instant::now() + self.backoff.next_pause());
+    }
+
+    pub(super) fn lost(&mut self, id: SessionId, error: &Error) {
+        let slot = &mut self.slots[id.slot];
+        if slot.id != id || slot.session.take().is_none() {
+            return;
+        }
+        log::info!("lost a database session, reconnecting: {}", error.details());
+        // The first attempt is made at once. If the new session fails, too, the pauses get longer.
+        let first = self.backoff.attempts() == 0;
+        let pause = self.backoff.next_pause();
+        slot.reconnect_at = Some(Instant::now() + if first { Duration::ZERO } else { pause });
+    }
+
+    /// Drops all sessions after a statement got no response in time. That statement's session is unusable, and the
+    /// other sessions connect to the same server.
+    pub(super) fn drop_all(&mut self) {
+        for slot in 0..self.slots.len() {
+            self.lost(self.slots[slot].id, &Error::Deadline(ANSWER_TIMEOUT));
+        }
+    }
+
+    /// Waits for the sessions to close, because the process may be suspended next. Times out on a dead connection.
+    pub(super) async fn close(&mut self) {
+        // Statements in flight hold a reference to their session.
+        self.answers.0.shutdown().await;
+        let sessions = self.slots.iter_mut().filter_map(|slot| Arc::into_inner(slot.session.take()?));
+        let closed = join_all(sessions.chain(self.for_payloads.take()).map(Session::close));
+        let _ = timeout(CLOSE_TIMEOUT, closed).await;
+    }
+}
 
 /// Holds one session. The slot outlives a lost session and receives the replacement.
 #[derive(Default)]

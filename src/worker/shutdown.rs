@@ -6,7 +6,8 @@ use tokio::time::{sleep, timeout};
 
 use super::Summary;
 use super::inflight::{RETRY_PAUSE, Stage};
-use super::run::{ANSWER_TIMEOUT, Run};
+use super::run::Run;
+use super::sessions::ANSWER_TIMEOUT;
 use crate::model::WorkerEvent;
 use crate::postgres::Error;
 use crate::queue::{self, Giveback};
@@ -31,7 +32,7 @@ impl Run {
             let jobs = counted(unrecorded, "job");
             self.note(true, format!("could not record the results of {jobs}, which will run again"));
         }
-        if let Some((_, session)) = self.session().filter(|_| self.reports) {
+        if let Some((_, session)) = self.sessions.any().filter(|_| self.heartbeat.reports) {
             let (host, pid) = (super::host_name(), super::process_id());
             let deleted = queue::delete_worker(&session, &self.setup.name, &host, pid);
             let _ = timeout(ANSWER_TIMEOUT, deleted).await;
@@ -57,15 +58,15 @@ impl Run {
         self.stop.mark_unchanged();
         loop {
             let now = Instant::now();
-            self.ensure_sessions(now);
+            self.sessions.connect_missing(&self.setup, now);
             self.record_results(now);
-            self.heartbeat(now);
+            self.send_heartbeat(now);
             self.stop_overdue();
             if timeout(self.answer_timeout(), self.renew_leases(now)).await.is_err() {
-                self.drop_sessions();
+                self.sessions.drop_all();
             }
             // Jobs can't be given back without a session. A new one may open within the grace time.
-            if self.session().is_some() {
+            if self.sessions.any().is_some() {
                 given_back += self.give_back(Stage::is_unstarted).await.0;
             }
             // Wait only `ANSWER_TIMEOUT` for a claim's response, not the whole grace time.
@@ -79,7 +80,7 @@ impl Run {
             // A claim in flight may still return jobs, which must be given back, too.
             let is_claiming = self.served.iter().any(|served| !served.claims.is_empty());
             let is_unstarted = |at| self.inflight.in_queue(at).all(|(_, job)| job.stage.is_unstarted());
-            let can_end = self.inflight.is_empty() || self.session().is_some();
+            let can_end = self.inflight.is_empty() || self.sessions.any().is_some();
             let is_idle = !is_claiming && can_end && (0..self.served.len()).all(is_unstarted);
             if is_idle || left.is_zero() {
                 return given_back;
@@ -93,7 +94,9 @@ impl Run {
         self.record_results(Instant::now() + RETRY_PAUSE);
         self.undo_claims();
         let end = Instant::now() + self.answer_timeout();
-        while self.has_open_claims() || self.slots.iter().any(|s| s.session.is_some() && s.recording > 0) {
+        while self.has_open_claims()
+            || self.sessions.slots.iter().any(|s| s.session.is_some() && s.recording > 0)
+        {
             let left = end.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return;
@@ -117,7 +120,7 @@ impl Run {
     async fn wait_for_end(&mut self, pause: Duration) {
         tokio::select! {
             biased;
-            Some(answer) = self.answers.0.join_next() => self.take_answer(answer),
+            Some(answer) = self.sessions.answers.0.join_next() => self.take_answer(answer),
             Some(done) = self.tasks.join_next_with_id(), if !self.tasks.is_empty() => self.handlers_ended(done),
             () = sleep(pause) => {}
         }
@@ -135,7 +138,7 @@ impl Run {
                     Giveback { id: id.to_owned(), token: job.token.clone(), started }
                 })
                 .collect();
-            let Some((id, session)) = self.session().filter(|_| !rest.is_empty()) else { continue };
+            let Some((id, session)) = self.sessions.any().filter(|_| !rest.is_empty()) else { continue };
             let queue = self.served[at].queue.clone();
             let longest = self.answer_timeout();
             let given = timeout(longest, queue.give_back(&session, &rest)).await;
@@ -143,7 +146,7 @@ impl Run {
                 Ok(outcome) => outcome,
                 Err(error) => {
                     if error.is_session_lost() {
-                        self.session_lost(id, &error);
+                        self.sessions.lost(id, &error);
                     }
                     failure = Some(error);
                     continue;
@@ -162,7 +165,7 @@ impl Run {
 
     async fn give_back_all(&mut self) -> u64 {
         let mut all = 0;
-        let is_connected = self.session().is_some();
+        let is_connected = self.sessions.any().is_some();
         let mut why = if is_connected { "their rows are locked" } else { "no connection" }.to_owned();
         for _ in 0..TRIES {
             let (given_back, failure) = self.give_back(|_| true).await;
@@ -170,7 +173,7 @@ impl Run {
             if let Some(error) = failure {
                 why = error.details().to_string();
             }
-            if self.inflight.is_empty() || self.session().is_none() {
+            if self.inflight.is_empty() || self.sessions.any().is_none() {
                 break;
             }
             sleep(RETRY_PAUSE / 5).await;

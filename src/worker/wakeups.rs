@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 
-use super::run::{LISTEN_PATIENCE, Reconnect, Run};
+use super::listening::Reconnect;
+use super::run::Run;
 use super::served_queue::fallback_pause;
 use crate::model::{ScanReason, Step, Wake};
 use crate::postgres::ListenState;
@@ -33,37 +34,41 @@ impl Run {
     }
 
     pub(super) fn listen_changed(&mut self) {
-        let state = self.listen.borrow_and_update().clone();
+        let state = self.listening.state.borrow_and_update().clone();
         match state {
-            ListenState::Up { generation, lost_at, phases, .. } if generation > self.listen_generation => {
+            ListenState::Up { generation, lost_at, phases, .. }
+                if generation > self.listening.generation =>
+            {
                 // After two reconnects in quick succession, only the latest generation is seen here.
-                if self.listen_generation > 0 {
-                    let lost = i64::try_from(generation - self.listen_generation).unwrap_or(i64::MAX);
-                    self.reconnects += lost - i64::from(self.is_listen_lost);
+                if self.listening.generation > 0 {
+                    let lost = i64::try_from(generation - self.listening.generation).unwrap_or(i64::MAX);
+                    self.listening.reconnects += lost - i64::from(self.listening.is_lost);
                 }
-                self.is_listen_lost = false;
-                self.listen_generation = generation;
-                let reason = if self.started { ScanReason::Reconnect } else { ScanReason::Startup };
-                if let (true, Some(lost_at)) = (self.started, lost_at) {
+                self.listening.is_lost = false;
+                self.listening.generation = generation;
+                let reason =
+                    if self.listening.has_scanned { ScanReason::Reconnect } else { ScanReason::Startup };
+                if let (true, Some(lost_at)) = (self.listening.has_scanned, lost_at) {
                     let waits_for = (0..self.served.len()).collect();
                     let back_at = Instant::now();
-                    self.reconnect = Some(Reconnect { lost_at, back_at, phases, jobs: 0, waits_for });
+                    self.listening.reconnect =
+                        Some(Reconnect { lost_at, back_at, phases, jobs: 0, waits_for });
                 }
                 self.scan_all(reason, Instant::now());
             }
             // Every failed reconnect attempt reports `Down` again, so count only the first.
-            ListenState::Down(_) if self.listen_generation > 0 && !self.is_listen_lost => {
-                self.is_listen_lost = true;
-                self.reconnects += 1;
+            ListenState::Down(_) if self.listening.generation > 0 && !self.listening.is_lost => {
+                self.listening.is_lost = true;
+                self.listening.reconnects += 1;
             }
             _ => {}
         }
     }
 
     fn scan_all(&mut self, reason: ScanReason, now: Instant) {
-        self.started = true;
+        self.listening.has_scanned = true;
         self.history.check_soon();
-        self.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
+        self.listening.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
         for served in &mut self.served {
             served.note_scan_start(reason, now);
             served.begin_thorough_scan(reason, now);
@@ -71,34 +76,37 @@ impl Run {
     }
 
     pub(super) fn begin_scans(&mut self, now: Instant) {
-        if !self.started {
+        if !self.listening.has_scanned {
             // LISTEN comes first, so that no job is missed. Without it, fallback scans find the jobs.
-            let state = self.listen.borrow_and_update().clone();
+            let state = self.listening.state.borrow_and_update().clone();
             match state {
                 ListenState::Up { generation, .. } => {
-                    self.listen_generation = generation;
+                    self.listening.generation = generation;
                     self.scan_all(ScanReason::Startup, now);
                 }
-                ListenState::Starting if now < self.began + LISTEN_PATIENCE => return,
+                ListenState::Starting if self.listening.first_scan_by().is_some_and(|at| now < at) => {
+                    return;
+                }
                 _ => self.scan_all(ScanReason::Startup, now),
             }
         }
         // Reads wake-ups that have arrived. Otherwise their jobs would count as found by a fallback scan.
         loop {
-            match self.wakes.try_recv() {
+            match self.listening.wakes.try_recv() {
                 Ok(wake) => self.take_wake_up(Ok(wake)),
                 Err(TryRecvError::Lagged(n)) => self.take_wake_up(Err(RecvError::Lagged(n))),
                 Err(_) => break,
             }
         }
-        if now >= self.fallback_at {
+        if now >= self.listening.fallback_at {
             self.scan_all(ScanReason::Fallback, now);
         }
         if self.served.iter().any(|s| s.debounce.is_due(now)) {
             // A wake-up scans all queues, so the next fallback scan can wait. But if claims from the head are slow,
             // only a fallback scan is guaranteed to send one.
             if !self.served.iter().any(|served| served.lookbacks.is_head_slow()) {
-                self.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
+                self.listening.fallback_at =
+                    now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
             }
             for served in &mut self.served {
                 if served.debounce.is_due(now) {

@@ -1,0 +1,64 @@
+//! The worker's view of its listen session, and the timer that stands in when no wake-up arrives.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::{broadcast, watch};
+
+use super::stats::Times;
+use crate::model::{Phases, Wake};
+use crate::postgres::{ListenState, Listener};
+
+/// How long the first scan waits for LISTEN.
+const LISTEN_PATIENCE: Duration = Duration::from_secs(3);
+
+/// Tracks a reconnect of the listen session until a claim has succeeded on every queue.
+pub(super) struct Reconnect {
+    pub lost_at: Instant,
+    pub back_at: Instant,
+    pub phases: Phases,
+    pub jobs: u64,
+    /// Indexes of the queues that have had no successful claim yet.
+    pub waits_for: Vec<usize>,
+}
+
+pub(super) struct Listening {
+    /// Kept so that the listen session stays open.
+    _listener: Arc<Listener>,
+    pub state: watch::Receiver<ListenState>,
+    pub wakes: broadcast::Receiver<Wake>,
+    /// Generation of the listen session at the last startup or reconnect scan.
+    pub generation: u64,
+    /// The listen session is down, and `reconnects` already counts this outage.
+    pub is_lost: bool,
+    pub reconnect: Option<Reconnect>,
+    pub reconnects: i64,
+    pub recovery: Times,
+    /// Whether the first scan has begun.
+    pub has_scanned: bool,
+    began: Instant,
+    pub fallback_at: Instant,
+}
+
+impl Listening {
+    pub(super) fn new(listener: Arc<Listener>, fallback: Duration, now: Instant) -> Self {
+        Self {
+            state: listener.state(),
+            wakes: listener.wakes(),
+            _listener: listener,
+            generation: 0,
+            is_lost: false,
+            reconnect: None,
+            reconnects: 0,
+            recovery: Times::default(),
+            has_scanned: false,
+            began: now,
+            fallback_at: now + fallback,
+        }
+    }
+
+    /// When the first scan stops waiting for LISTEN. `None` once it has begun.
+    pub(super) fn first_scan_by(&self) -> Option<Instant> {
+        (!self.has_scanned).then(|| self.began + LISTEN_PATIENCE)
+    }
+}

@@ -1,0 +1,110 @@
+//! Sends heartbeats, and handles their answers.
+
+use std::time::{Duration, Instant};
+
+use futures_util::future::try_join_all;
+
+use super::heartbeat::read_paused;
+use super::run::Run;
+use super::served_queue::ServedQueue;
+use super::sessions::{Outcome, SessionId};
+use super::stats::{CLAIMS_WINDOW, RECOVERY_WINDOW};
+use crate::model::{VERSION, WorkerRow};
+use crate::postgres::{Backoff, Error};
+use crate::queue::{self, ServerClock};
+
+/// Heartbeat interval while a dashboard shows the workers' steps.
+const WATCHED_HEARTBEAT: Duration = Duration::from_millis(500);
+
+impl Run {
+    pub(super) fn send_heartbeat(&mut self, now: Instant) {
+        if self.heartbeat.next_at().is_none_or(|at| now < at) {
+            return;
+        }
+        self.heartbeat.at = now + self.setup.settings.heartbeat;
+        let Some((id, session)) = self.sessions.any() else { return };
+        self.heartbeat.is_in_flight = true;
+        let rows: Vec<WorkerRow> = self.served.iter().map(|served| self.worker_row(served)).collect();
+        let moments = self
+            .served
+            .iter_mut()
+            .map(|s| self.heartbeat.watched.and_then(|clock| s.moments.report(clock)));
+        let reports: Vec<_> = rows.into_iter().zip(moments).filter(|_| self.heartbeat.reports).collect();
+        let queues = self.queues();
+        self.sessions.slots[id.slot].recording += 1;
+        self.sessions.answers.add(id, async move {
+            let report = async {
+                // Pipeline the writes, because this session records no results until they finish.
+                try_join_all(reports.iter().map(async |(row, moments)| {
+                    queue::upsert_worker(&session, row).await?;
+                    match moments {
+                        Some(moments) => queue::write_steps(&session, &row.name, &row.queue, moments).await,
+                        None => Ok(()),
+                    }
+                }))
+                .await?;
+                queue::ask_for_watchers(&session).await
+            };
+            let report = report.await;
+            let is_lost = report.as_ref().is_err_and(Error::is_session_lost);
+            let paused = if is_lost { Vec::new() } else { read_paused(&queues, &session).await };
+            Outcome::Reported(report, paused)
+        });
+    }
+
+    fn worker_row(&self, served: &ServedQueue) -> WorkerRow {
+        WorkerRow {
+            name: self.setup.name.clone(),
+            queue: served.queue.name().to_owned(),
+            host: super::host_name(),
+            pid: super::process_id(),
+            version: VERSION.to_owned(),
+            counters: served.stats.counters,
+            reconnects: self.listening.reconnects,
+            recovery: self.listening.recovery.percentiles(RECOVERY_WINDOW),
+            wake_latency: served.stats.wake.percentiles(CLAIMS_WINDOW),
+            claim: served.stats.claim.percentiles(CLAIMS_WINDOW),
+            budget: self.budget.state(),
+            types: self.handler.types().to_vec(),
+            // The server fills in the remaining fields.
+            ..WorkerRow::default()
+        }
+    }
+
+    pub(super) fn reported(
+        &mut self,
+        id: SessionId,
+        report: Result<Option<ServerClock>, Error>,
+        paused: Vec<Option<Vec<String>>>,
+    ) {
+        for (at, paused) in paused.into_iter().enumerate() {
+            let Some(paused) = paused.filter(|now| *now != self.served[at].paused) else {
+                continue;
+            };
+            // Claims find the suspects again, unless they're paused.
+            self.suspects.forget_queue(at);
+            self.served[at].set_paused(paused, Instant::now());
+        }
+        self.heartbeat.is_in_flight = false;
+        match report {
+            Ok(clock) => {
+                if self.heartbeat.reports {
+                    // A successful write proves that the session is healthy.
+                    self.sessions.backoff = Backoff::default();
+                }
+                self.heartbeat.watched = clock;
+                if clock.is_some() {
+                    self.heartbeat.at = self.heartbeat.at.min(Instant::now() + WATCHED_HEARTBEAT);
+                }
+            }
+            Err(error) => {
+                if error.needs_new_session() {
+                    self.sessions.lost(id, &error);
+                } else {
+                    // Wait a full interval: the heartbeat may have been stuck on a lock and held up claims.
+                    self.heartbeat.at = Instant::now() + self.setup.settings.heartbeat;
+                }
+            }
+        }
+    }
+}
