@@ -15,6 +15,7 @@ mod consumers;
 mod enqueue;
 mod finish;
 mod job_actions;
+mod lease_marks;
 mod libraries;
 mod library_actions;
 mod migrate;

@@ -32,6 +32,7 @@ migrations! {
     12 "places",
     13 "due_wakeups",
     14 "claims",
+    15 "lease_marks",
 }
 
 /// Migrations up to this version run together in one transaction. Later ones run one statement at a time, so that no
@@ -127,6 +128,7 @@ mod tests {
         0x00d3_614b_336a_7515,
         0xfc66_f5c2_9d91_e8a1,
         0x6195_3820_e17c_93e4,
+        0x4512_4f06_b976_e753,
     ];
 
     #[test]
@@ -155,6 +157,14 @@ mod tests {
         // A published test vector of FNV-1a.
         let later = Migration { version: 15, name: "later", sql: "foobar" };
         assert_eq!(later.checksum(), 0x8594_4171_f739_67e8);
+    }
+
+    #[test]
+    fn later_files_state_their_functions_whole() {
+        // An edit of a function's text does nothing if the text is different, and leaves no file to read.
+        for migration in MIGRATIONS.iter().filter(|migration| migration.version > 14) {
+            assert!(!migration.sql.contains("pg_get_functiondef"), "V{}", migration.version);
+        }
     }
 
     #[test]

@@ -190,6 +190,13 @@ const SIGNS: [&[Sign]; MIGRATIONS.len()] = [
             "exists (select from functions where name = 'create_queue' and source ~ 'pg_get_keywords')",
         ),
     ],
+    // V15
+    &[Other(
+        "claim functions that skip dead lease entries",
+        "not exists (select from functions where source !~ 'lease_mark' and name in (
+           select prefix || suffix from unnest(array['claim', 'claim_messages']) prefix,
+                                        (select '_' || name from own union select '') s(suffix)))",
+    )],
 ];
 
 impl Sign {
