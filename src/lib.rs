@@ -1,21 +1,38 @@
 //! pgwake: a terminal dashboard for job queues kept in PostgreSQL tables.
+//!
+//! A Rust service can embed pgwake's worker: implement [`worker::Handler`], and pass it to [`worker::run()`].
+//! `examples/embed.rs` is a whole program. The other modules hold the types that the worker takes and reports.
 
 #![deny(clippy::print_stderr)]
 
-pub mod cli;
+// An embedder needs a few types from each of these. Their other items are `#[doc(hidden)]`.
 pub mod config;
-pub mod demo;
-pub mod diagnosis;
-pub mod doctor;
-pub mod export;
 pub mod model;
-pub mod operations;
 pub mod postgres;
 pub mod queue;
-pub mod recording;
-pub mod sampler;
-pub mod text;
-pub mod tui;
+
 // Other programs can embed the worker, so it's documented in full: this module, and the types with this lint.
 #[warn(missing_docs)]
 pub mod worker;
+
+// These are public for the binary and the tests.
+#[doc(hidden)]
+pub mod cli;
+#[doc(hidden)]
+pub mod demo;
+#[doc(hidden)]
+pub mod diagnosis;
+#[doc(hidden)]
+pub mod doctor;
+#[doc(hidden)]
+pub mod export;
+#[doc(hidden)]
+pub mod operations;
+#[doc(hidden)]
+pub mod recording;
+#[doc(hidden)]
+pub mod sampler;
+#[doc(hidden)]
+pub mod text;
+#[doc(hidden)]
+pub mod tui;

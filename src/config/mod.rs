@@ -4,6 +4,7 @@ mod file;
 mod file_permissions;
 mod key_names;
 mod keymap;
+#[doc(hidden)]
 pub mod keys;
 mod reader;
 mod settings;
@@ -11,8 +12,14 @@ mod settings_table;
 mod target;
 mod validate;
 
+#[doc(hidden)]
 pub use file_permissions::{create_file, open_private_log, others_may_change, state_file};
+#[doc(hidden)]
 pub use keymap::Keymap;
+#[doc(hidden)]
 pub use reader::ConfigError;
-pub use settings::{HandlerKind, Handling, Sampling, Settings, Thresholds, WorkerSettings};
+pub use settings::WorkerSettings;
+#[doc(hidden)]
+pub use settings::{HandlerKind, Handling, Sampling, Settings, Thresholds};
+#[doc(hidden)]
 pub use target::Target;

@@ -22,39 +22,64 @@ mod step;
 mod text_enum;
 mod worker;
 
+#[doc(hidden)]
 pub use backlog::*;
+#[doc(hidden)]
 pub use connection_state::*;
+#[doc(hidden)]
 pub use doctor::*;
+#[doc(hidden)]
 pub use event::*;
+#[doc(hidden)]
 pub use evidence::*;
+#[doc(hidden)]
 pub use fault::*;
+#[doc(hidden)]
 pub use intent::*;
+#[doc(hidden)]
 pub use lease::*;
+#[doc(hidden)]
 pub use lesson::*;
+#[doc(hidden)]
 pub use libpq_keyword::*;
+#[doc(hidden)]
 pub use operation::*;
+#[doc(hidden)]
 pub use reading::*;
+#[doc(hidden)]
 pub use sample::*;
+#[doc(hidden)]
 pub use server::*;
+#[doc(hidden)]
 pub use session::*;
+#[doc(hidden)]
 pub use step::*;
 pub(crate) use text_enum::text_enum;
+#[doc(hidden)]
 pub use worker::*;
+
+// The events that an embedded worker reports.
+pub use event::{ErrorDetails, Event, Link, Listen, Note, Phases, Recovery, Sink, Wake, WorkerEvent};
+pub use worker::{BudgetState, ClaimOutcome, ScanReason};
 
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Short commit of this build. Empty if unknown.
+#[doc(hidden)]
 pub const COMMIT: &str = env!("BUILD_COMMIT");
 
 /// The version with commit and date if they're known: `0.1.0 (abcdef123 2026-12-09)`.
+#[doc(hidden)]
 pub const BUILD: &str = env!("BUILD_VERSION");
 
 /// The current time. It's passed as an argument, so that functions return the same result for the same input.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Now {
     /// Time since the program started. Used to measure the age of data.

@@ -13,18 +13,30 @@ mod session_settings;
 mod tls;
 mod wakeup_counts;
 
+#[doc(hidden)]
 pub use backoff::Backoff;
+#[doc(hidden)]
 pub use connect::wants_password;
+#[doc(hidden)]
 pub use conninfo::{
-    ChannelBinding, Conninfo, ConninfoError, Endpoint, Host, Options, Roots, Secret, Setting, Source,
-    SslMode, TargetSessionAttrs, Tls, TlsVersion, TrustedOwners,
+    ChannelBinding, Endpoint, Host, Roots, Secret, Setting, Source, SslMode, TargetSessionAttrs, Tls,
+    TlsVersion,
 };
-pub use error::{Error, Fields, UntrustedOwner, error_details, raw_text, sqlstate};
-pub use listen::{ListenConfig, ListenState, Listener};
+pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
+pub use error::Error;
+#[doc(hidden)]
+pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
+#[doc(hidden)]
+pub use listen::ListenState;
+pub use listen::{ListenConfig, Listener};
+#[doc(hidden)]
 pub use owner_check::Used;
+#[doc(hidden)]
 pub use prepared::{Arg, TextRow};
+#[doc(hidden)]
 pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use session::{DEADLINE, Param};
+#[doc(hidden)]
 pub use session::{Purpose, Session};
 
 /// Oldest supported major version: the first with CREATE OR REPLACE TRIGGER.

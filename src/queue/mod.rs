@@ -34,31 +34,49 @@ mod workers;
 
 use std::sync::Arc;
 
+#[doc(hidden)]
 pub use check_plans::CheckedStatement;
-pub use claim::{Claim, ClaimRequest, Job, JobFilter, Mark, NextDue, compare_ids};
+pub use claim::Job;
+#[doc(hidden)]
+pub use claim::{Claim, ClaimRequest, JobFilter, Mark, NextDue, compare_ids};
+#[doc(hidden)]
 pub use detect::open_all;
 pub(crate) use detect::{Found, find_queues, list_queues, open_named};
+#[doc(hidden)]
 pub use enqueue::NewJob;
+#[doc(hidden)]
 pub use faults::*;
+#[doc(hidden)]
 pub use finish::{Failure, Finished, Giveback};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
+#[doc(hidden)]
 pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub(crate) use job_actions::{Exceptions, by_case};
 pub(crate) use listing::Listing;
+#[doc(hidden)]
 pub use lost_claims::LostClaim;
+#[doc(hidden)]
 pub use migrate::{
     Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
     schema_version,
 };
 pub(crate) use migrate::{OpenFunctions, Recognized};
+#[doc(hidden)]
 pub use missing_indexes::{MissingFigures, Part};
 pub use open::{Problem, QueueError};
+#[doc(hidden)]
 pub use pauses::Claimable;
+#[doc(hidden)]
 pub use prune::Pruned;
+#[doc(hidden)]
 pub use read::CappedCounts;
+#[doc(hidden)]
 pub use scratch::{Tally, mark_scratch};
+#[doc(hidden)]
 pub use suggest::read_table_shape;
+#[doc(hidden)]
 pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
+#[doc(hidden)]
 pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
 
 use crate::model::QueueFacts;
@@ -67,6 +85,7 @@ use crate::text::clean;
 use profile::{Library, Profile};
 
 /// SQL that creates one role for watching queues and one for acting on them, each with as few rights as possible.
+#[doc(hidden)]
 pub const ROLES: &str = include_str!("roles.sql");
 
 /// Number of queues whose statements are sent at once. A statement's time limit includes the wait for those before it.
@@ -86,6 +105,7 @@ fn shown_id(id: &str) -> String {
 }
 
 /// A table that holds jobs. Its profile was checked against the catalog, and its statements are ready.
+#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Queue {
     inner: Arc<Inner>,
@@ -94,6 +114,7 @@ pub struct Queue {
 
 /// The due times at which the monitor's index scans start. An old snapshot can leave a million dead index entries
 /// before the first job.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ReadFrom {
     pub ready: Mark,
@@ -119,6 +140,7 @@ struct Inner {
     postponed: postponed::Postponed,
 }
 
+#[doc(hidden)]
 pub fn channels(queues: &[Queue]) -> Vec<String> {
     queues.iter().flat_map(Queue::channels).map(str::to_owned).collect()
 }

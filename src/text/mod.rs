@@ -1,6 +1,6 @@
 //! Makes untrusted text safe to show, measures text on a terminal, and formats numbers for people.
 //!
-//! All text from a database goes through [`clean`] once, as soon as it's read.
+//! All text from a database goes through [`clean()`] once, as soon as it's read.
 
 mod clean;
 mod format;

@@ -19,9 +19,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::{Fencing, JobState};
 
+#[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
-pub use builtin::{BUILTIN, all_builtin, builtin};
+pub use builtin::builtin;
+#[doc(hidden)]
+pub use builtin::{BUILTIN, all_builtin};
+#[doc(hidden)]
 pub use expr::MAX_EXPIRIES;
+#[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub use parse::ProfileError;
 pub(in crate::queue) use template::JOB_ID;

@@ -90,7 +90,7 @@ pub enum Msg {
 /// Used to compute the page size.
 pub const LIST_CHROME: u16 = 8;
 
-/// State of the dashboard. Only [`update`] changes it.
+/// State of the dashboard. Only [`update()`] changes it.
 #[derive(Clone, Debug, Default)]
 pub struct App {
     setup: Setup,
