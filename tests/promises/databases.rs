@@ -1,0 +1,107 @@
+//! Databases that earlier commits wrote open whole, before and after `pgwake migrate`.
+
+use std::time::Instant;
+
+use serde::Deserialize;
+use serde_json::Value;
+use tokio_postgres::Client;
+
+use crate::program::run;
+use crate::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
+use crate::support::{DEADLINE, Db, server};
+
+/// A line of `expected.jsonl`.
+#[derive(Deserialize)]
+struct Expected {
+    command: String,
+    prints: Value,
+}
+
+#[tokio::test]
+async fn schema_v6_opens_whole() {
+    let db = opens_whole("b877bf0").await;
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "10"]);
+    assert_eq!(run_due_jobs(&db, "outbox"), ["3", "5", "6", "9", "10"]);
+}
+
+#[tokio::test]
+async fn schema_v14_opens_whole() {
+    let db = opens_whole("bec89912").await;
+    // The type of job 10 is paused, and so is the whole queue `mail`.
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9"]);
+    assert_eq!(run_due_jobs(&db, "outbox"), ["3", "5", "6", "9", "10"]);
+    assert_eq!(run_due_jobs(&db, "mail"), [""; 0]);
+    succeed(&db, "job resume --queue mail --all --yes");
+    assert_eq!(run_due_jobs(&db, "mail"), ["3", "5", "6", "9", "10"]);
+    assert_eq!(succeed(&db, "enqueue --queue mail greet").trim(), "11");
+}
+
+/// Returns the migrated database.
+async fn opens_whole(commit: &str) -> Db {
+    let db = restore(commit, server()).await;
+    let client = db.connect().await;
+    let stored = all_rows(&client).await;
+    assert_eq!(stored["jobs"].as_array().unwrap().len(), 10);
+    assert_shown(commit, &db, "as stored");
+    assert_eq!(all_rows(&client).await, stored, "reading changes nothing");
+
+    succeed(&db, "migrate");
+    let mut migrated = all_rows(&client).await;
+    // Only the history of the schema gains rows.
+    let versions = stored["schema_history"].as_array().unwrap().len();
+    migrated["schema_history"].as_array_mut().unwrap().truncate(versions);
+    assert_kept("after migrate: ", &stored, &migrated);
+    assert_shown(commit, &db, "after migrate");
+    db
+}
+
+/// The rows of all tables by name, sorted by their first two columns.
+async fn all_rows(client: &Client) -> Value {
+    let tables = "
+        select c.relname::text, string_agg(quote_ident(a.attname), ', ' order by a.attnum)
+        from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attnum in (1, 2)
+        where c.relnamespace = 'pgwake'::regnamespace and c.relkind = 'r'
+        group by 1";
+    let mut all = serde_json::Map::new();
+    for table in client.query(tables, &[]).await.unwrap() {
+        let (name, order): (String, String) = (table.get(0), table.get(1));
+        let rows = format!("select coalesce(jsonb_agg(t order by {order}), '[]') from pgwake.{name} t");
+        all.insert(name, client.query_one(&rows, &[]).await.unwrap().get(0));
+    }
+    Value::Object(all)
+}
+
+fn assert_shown(commit: &str, db: &Db, when: &str) {
+    let expected: Vec<Expected> =
+        read(commit, "expected.jsonl").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let found = side_by_side(&expected, |expected| compare_output(db, expected)).concat();
+    assert!(found.is_empty(), "the database of {commit}, {when}:\n{}", found.join("\n"));
+}
+
+/// Tries again until the deadline, because a query may time out on a busy machine.
+fn compare_output(db: &Db, Expected { command, prints }: &Expected) -> Vec<String> {
+    let args = [vec!["-d", db.conninfo()], command.split(' ').collect()].concat();
+    let end = Instant::now() + DEADLINE;
+    loop {
+        let ran = run(&args, &[], "");
+        let found = match serde_json::from_str(&ran.out) {
+            Ok(printed) => differences(&format!("{command}: "), prints, &printed),
+            Err(_) => vec![format!("{command}: {ran:?}")],
+        };
+        if found.is_empty() || Instant::now() > end {
+            return found;
+        }
+    }
+}
+
+/// Runs a worker until the queue is empty. Returns the ids that its command got, sorted.
+fn run_due_jobs(db: &Db, queue: &str) -> Vec<String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let work = ["work", "-d", db.conninfo(), "--queue", queue, "--until-empty", "--"];
+    let command = ["sh", "-c", "echo $PGWAKE_JOB_ID >>\"$0\"", file.path().to_str().unwrap()];
+    let ran = run(&[&work[..], &command].concat(), &[], "");
+    assert!(matches!(ran.code, 0 | 3), "{ran:?}");
+    let mut ids: Vec<String> = std::fs::read_to_string(&file).unwrap().lines().map(str::to_owned).collect();
+    ids.sort_by_key(|id| id.parse::<u32>().unwrap());
+    ids
+}

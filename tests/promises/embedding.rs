@@ -1,0 +1,74 @@
+//! The embedding example of bec89912 still compiles, and runs a job.
+
+use std::process::{Child, Command, ExitCode};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::stored::migrated;
+use crate::support::{DEADLINE, wait_until};
+
+const HELPER: &str = "PGWAKE_TEST_HELPER";
+
+struct OldExample;
+
+/// The example's `main` is private, and its file must stay as it is. It calls `eprintln!` once, so this macro can
+/// add a function there that calls `main`.
+macro_rules! eprintln {
+    ($($text:tt)*) => {{
+        impl super::OldExample {
+            pub fn run() -> ExitCode {
+                self::main()
+            }
+        }
+        std::eprintln!($($text)*)
+    }};
+}
+
+#[allow(non_local_definitions, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/bec89912/embed.rs"]
+mod old_example;
+
+#[test]
+#[ignore = "a helper that another test runs in a process of its own"]
+fn old_example_runs_until_ctrl_c() {
+    if std::env::var_os(HELPER).is_some() {
+        assert_eq!(OldExample::run(), ExitCode::SUCCESS);
+    }
+}
+
+/// Kills the example if the test fails.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[tokio::test]
+async fn the_old_example_runs_a_job_and_stops_gracefully() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    client.batch_execute(r#"select pgwake.enqueue('greet', '{"name": "Ada"}')"#).await.unwrap();
+    let output = tempfile::NamedTempFile::new().unwrap();
+    // The example connects to its first argument, which the test runner takes for a filter that matches nothing.
+    let child = Command::new(std::env::current_exe().unwrap())
+        .args([db.conninfo(), "old_example_runs_until_ctrl_c", "--ignored", "--nocapture"])
+        .env_clear()
+        .env(HELPER, "1")
+        .stdout(output.reopen().unwrap())
+        .spawn();
+    let mut example = Running(child.unwrap());
+
+    let done = "select from pgwake.jobs where status = 'done'";
+    wait_until("the job is done", DEADLINE, async || client.query_opt(done, &[]).await.unwrap()).await;
+    kill_process(Pid::from_child(&example.0), Signal::INT).unwrap();
+    let status = wait_until("the example ends", DEADLINE, async || example.0.try_wait().unwrap()).await;
+
+    let printed = std::fs::read_to_string(&output).unwrap();
+    assert!(status.success(), "{printed}");
+    assert!(printed.contains("job 1 (attempt 1): hello, Ada\n"), "{printed}");
+    assert!(printed.contains("1 done, 0 failed attempts, 0 given back\n"), "{printed}");
+}

@@ -1,0 +1,20 @@
+//! The two promises: programs that use pgwake keep working, and what users stored still opens.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
+
+#[path = "../support/program.rs"]
+mod program;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod commands;
+mod databases;
+mod embedding;
+mod files;
+mod json;
+mod list;
+mod names;
+mod recordings;
+mod schema;
+mod settings;
+mod stored;

@@ -1,0 +1,36 @@
+//! Metrics with their labels, and the names that scripts and alert rules use.
+
+use pgwake::diagnosis::FINDINGS;
+use pgwake::diagnosis::figures::FIGURES;
+use pgwake::export::metrics::FAMILIES;
+use pgwake::queue::profile::BUILTIN;
+use pgwake::tui::Themes;
+
+use crate::list::{Lines, List};
+use crate::program::run;
+
+#[test]
+fn metrics_and_labels_stay() {
+    let mut lines = Lines::new();
+    for family in FAMILIES {
+        lines.insert(format!("{}: {}", family.name, family.kind()));
+        lines.extend(family.labels.iter().map(|label| format!("{}: label {label}", family.name)));
+    }
+    List::open("metrics").check(&lines);
+}
+
+#[test]
+fn names_stay() {
+    let mut lines = Lines::new();
+    lines.extend(FINDINGS.iter().map(|finding| format!("alert {}", finding.name)));
+    lines.extend(FIGURES.iter().map(|figure| format!("figure of check {}", figure.name)));
+    lines.extend(BUILTIN.iter().map(|(name, _)| format!("profile {name}")));
+    lines.extend(Themes::built_in().names().map(|name| format!("theme {name}")));
+    for (kind, command) in [("drill", "drill"), ("lesson", "demo")] {
+        let listing = run(&[command, "--list"], &[], "").out;
+        let names =
+            listing.lines().filter_map(|line| line.split(' ').next()).filter(|name| !name.is_empty());
+        lines.extend(names.map(|name| format!("{kind} {name}")));
+    }
+    List::open("names").check(&lines);
+}
