@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures every figure in benches/RESULTS.md on throwaway servers: run.sh [quick] [PART…]
-# Parts: figures (the dashboard), drain (the worker), producers, peers (other queues, installed from their
-# registries into target/peers). All parts run by default. `quick` shortens every part except figures.
+# Parts: figures (the dashboard), drain (the worker), producers, worker_limits (time limits), peers (other queues,
+# installed into target/peers). All parts run by default. `quick` shortens drain, producers and peers.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -10,18 +10,18 @@ parts=()
 for word in "$@"; do
     case $word in
     quick) quick=(quick) ;;
-    figures | drain | producers | peers) parts+=("$word") ;;
+    figures | drain | producers | worker_limits | peers) parts+=("$word") ;;
     -h | --help)
         sed -n '2,4s/^# //p' "${BASH_SOURCE[0]}"
         exit 0
         ;;
     *)
-        echo "run.sh: no part is called '$word'; there are figures, drain, producers and peers" >&2
+        echo "run.sh: no part is called '$word'; there are figures, drain, producers, worker_limits and peers" >&2
         exit 2
         ;;
     esac
 done
-((${#parts[@]})) || parts=(figures drain producers peers)
+((${#parts[@]})) || parts=(figures drain producers peers worker_limits)
 
 echo "$(uname -sm), $(nproc) cores, $(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo 2>/dev/null | head -1), $(date -u +%F)"
 for part in "${parts[@]}"; do
@@ -33,6 +33,7 @@ for part in "${parts[@]}"; do
         benches/peers/run.sh ${few[@]+"${few[@]}"}
         ;;
     figures) cargo bench --quiet --locked --bench figures ;;
+    worker_limits) cargo bench --quiet --locked --bench worker_limits ;;
     *) cargo bench --quiet --locked --bench "$part" -- ${quick[@]+"${quick[@]}"} ;;
     esac
 done

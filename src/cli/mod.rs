@@ -340,13 +340,16 @@ mod tests {
     #[test]
     fn a_thread_that_hangs_does_not_keep_a_command_from_its_end() {
         let (let_go, held) = std::sync::mpsc::channel::<()>();
-        let began = std::time::Instant::now();
+        let (begins, has_begun) = tokio::sync::oneshot::channel();
         let outcome = block_on(async {
-            tokio::task::spawn_blocking(move || held.recv_timeout(Duration::from_secs(20)));
+            tokio::task::spawn_blocking(move || {
+                begins.send(()).unwrap();
+                held.recv_timeout(Duration::from_secs(60))
+            });
+            has_begun.await.unwrap();
             Ok(())
         });
         assert!(outcome.is_ok());
-        assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
-        drop(let_go);
+        assert!(let_go.send(()).is_ok(), "the thread still hangs");
     }
 }

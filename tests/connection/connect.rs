@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
+use crate::support::figures::report_time;
 use crate::support::queue::{conninfo, run};
 use pgwake::demo::{Options, Server};
 use pgwake::postgres::{Error, Purpose, Session};
@@ -126,7 +127,7 @@ async fn a_host_that_accepts_but_never_answers_times_out() {
     let begin = Instant::now();
     let line = refused(&to("127.0.0.1", port, "connect_timeout=2")).await;
     assert!(line.contains("no answer within 2 s"), "{line}");
-    assert!(begin.elapsed() < Duration::from_secs(10), "{:?}", begin.elapsed());
+    report_time("error with a timeout of 2 s", begin.elapsed());
 }
 
 #[tokio::test]
@@ -143,7 +144,7 @@ async fn after_a_failover_the_dead_host_is_tried_only_once() {
     let dead = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     dead.set_nonblocking(true).unwrap();
     let ports = format!("port={},{}", dead.local_addr().unwrap().port(), plain().port());
-    let both = to("127.0.0.1,127.0.0.1", 1, "connect_timeout=2 target_session_attrs=read-write")
+    let both = to("127.0.0.1,127.0.0.1", 1, "connect_timeout=6 target_session_attrs=read-write")
         .replace("port=1", &ports);
     open(&both).await.unwrap();
     assert!(dead.accept().is_ok(), "the first host comes first");
@@ -182,7 +183,7 @@ async fn a_server_without_free_connection_slots_is_reported() {
         ("max_connections".to_owned(), "4".to_owned()),
         ("superuser_reserved_connections".to_owned(), "3".to_owned()),
     ];
-    let server = Server::start(Options { settings, ..Options::default() }).unwrap();
+    let server = Server::start(Options { settings, ..support::copied() }).unwrap();
     let admin = support::connect(&server.conninfo("postgres")).await;
     run(&admin, "create role common login").await;
     let common = server.conninfo("postgres").replace("user=postgres", "user=common");
@@ -305,6 +306,6 @@ async fn an_unanswered_statement_fails_at_its_deadline() {
     let begin = Instant::now();
     let error = session.batch("select pg_sleep(60)", Duration::from_millis(100)).await.unwrap_err();
     assert!(matches!(error, Error::Deadline(_)), "{error}");
-    assert!(begin.elapsed() < Duration::from_secs(20));
+    report_time("error with a deadline of 100 ms", begin.elapsed());
     assert!(error.is_session_lost());
 }

@@ -171,15 +171,19 @@ async fn a_listener_killed_20_times_reports_20_losses_and_leaks_no_session() {
 #[tokio::test]
 async fn the_listener_backs_off_when_its_sessions_end_immediately() {
     let db = database().await;
-    let (mut listening, mut up) = Listening::up(config(db.conninfo(), &["work"])).await;
     let client = db.connect().await;
-    let began = Instant::now();
-    for n in 2..=5 {
-        terminate(&client, up.pid).await;
-        up = listening.generation(n).await;
-    }
-    // The pauses are 0.2 + 0.4 + 0.8 + 1.6 s. Expect less, because on a busy machine a session may live longer.
-    assert!(began.elapsed() >= Duration::from_millis(1400), "{:?}", began.elapsed());
+    // On a busy machine a session may live too long to count as short. If so, start over.
+    wait_until("growing pauses", DEADLINE, async || {
+        let (mut listening, mut up) = Listening::up(config(db.conninfo(), &["work"])).await;
+        let began = Instant::now();
+        for n in 2..=5 {
+            terminate(&client, up.pid).await;
+            up = listening.generation(n).await;
+        }
+        // The pauses are 0.2 + 0.4 + 0.8 + 1.6 s. Three of them are enough.
+        (began.elapsed() >= Duration::from_millis(1400)).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -235,7 +239,7 @@ async fn the_listener_retries_with_backoff_until_the_server_is_back() {
     assert!(matches!(listening.now(), ListenState::Down(_)));
     let Listen::Down { loss, .. } = &told[1] else { panic!("{told:?}") };
     assert_eq!(loss.sqlstate.as_deref(), Some("57P01"));
-    for (n, retry) in told[2..].iter().enumerate() {
+    for (n, retry) in told[2..6].iter().enumerate() {
         let Listen::Retry { attempt, after_ms, loss } = retry else { panic!("{told:?}") };
         assert_eq!(*attempt as usize, n + 1);
         let pause = 200 << n;
@@ -331,7 +335,9 @@ async fn the_listener_is_never_in_a_transaction() {
         up.pid
     );
     for _ in 0..300 {
-        assert_eq!(ask(&client, &sample).await.unwrap(), "idle|pgwake/listen");
+        let seen = ask(&client, &sample).await.unwrap();
+        // A heartbeat may be running.
+        assert!(seen == "idle|pgwake/listen" || seen.starts_with("active|"), "{seen}");
     }
 }
 

@@ -4,17 +4,22 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 use std::{env, fs};
 
+use crate::support::figures::report_time;
 use crate::support::{
-    DEADLINE, backend_pid, connect, database, on_tcp, reaper_pid, tcp_conninfo, wait_until,
+    DEADLINE, backend_pid, connect, copied, database, on_tcp, reaper_pid, tcp_conninfo, wait_until,
 };
 use pgwake::demo::{Halt, Options, Server};
 use rustix::process::{Pid, test_kill_process};
 
 fn start() -> Server {
     Server::start(Options::default()).expect("a throwaway server")
+}
+
+/// A server for tests that don't depend on how its cluster was created.
+fn start_copy() -> Server {
+    Server::start(copied()).expect("a throwaway server")
 }
 
 fn lives(pid: u32) -> bool {
@@ -102,7 +107,7 @@ async fn two_servers_live_side_by_side() {
 
 #[tokio::test]
 async fn the_server_keeps_its_data_after_a_stop_and_after_a_crash() {
-    let mut server = start();
+    let mut server = start_copy();
     let conninfo = server.conninfo("postgres");
     connect(&conninfo).await.batch_execute("CREATE TABLE kept AS SELECT 1 AS n").await.unwrap();
     let first = server.pid();
@@ -126,7 +131,7 @@ async fn the_server_keeps_its_data_after_a_stop_and_after_a_crash() {
 #[tokio::test]
 #[cfg(target_os = "linux")]
 async fn a_frozen_backend_does_not_answer_until_it_is_thawed() {
-    let server = start();
+    let server = start_copy();
     let client = connect(&server.conninfo("postgres")).await;
     let watcher = connect(&server.conninfo("postgres")).await;
     let pid = backend_pid(&client).await;
@@ -143,19 +148,22 @@ async fn a_frozen_backend_does_not_answer_until_it_is_thawed() {
 
 #[tokio::test]
 async fn a_frozen_backend_does_not_hold_up_the_stop() {
-    let server = start();
+    let mut server = start_copy();
     let client = connect(&server.conninfo("postgres")).await;
     let pid = backend_pid(&client).await;
     server.freeze_backend(pid).unwrap();
     let begin = std::time::Instant::now();
-    server.stop().unwrap();
-    assert!(begin.elapsed() < Duration::from_secs(5), "{:?}", begin.elapsed());
+    server.stop_only(Halt::Fast).unwrap();
+    report_time("stop", begin.elapsed());
+    // A fast stop that hangs would have become an immediate one.
+    let log = fs::read_to_string(server.folder().join("log")).unwrap();
+    assert!(log.contains("received fast shutdown") && !log.contains("immediate shutdown"), "{log}");
     assert!(!lives(pid));
 }
 
 #[test]
 fn only_its_own_backends_can_be_frozen() {
-    let server = start();
+    let server = start_copy();
     let line = server.freeze_backend(std::process::id()).unwrap_err().to_string();
     assert!(line.contains("isn't a backend"), "{line}");
     assert!(server.freeze_backend(server.pid().unwrap()).is_err(), "nor the postmaster");
@@ -187,10 +195,10 @@ fn a_server_started_by_root_runs_as_another_user_and_inherits_nothing() {
 #[test]
 fn an_unknown_or_invalid_setting_is_named_in_the_error() {
     let settings = vec![("no_such_setting".to_owned(), "it's".to_owned())];
-    let line = Server::start(Options { settings, ..Options::default() }).unwrap_err().to_string();
+    let line = Server::start(Options { settings, ..copied() }).unwrap_err().to_string();
     assert!(line.contains("no_such_setting") && !line.contains('\n'), "{line}");
     let settings = vec![("shared_buffers".to_owned(), "much".to_owned())];
-    let line = Server::start(Options { settings, ..Options::default() }).unwrap_err().to_string();
+    let line = Server::start(Options { settings, ..copied() }).unwrap_err().to_string();
     assert!(line.contains("shared_buffers"), "{line}");
 }
 
@@ -288,7 +296,7 @@ async fn the_reaper_ignores_sighup_sigint_and_sigterm() {
 /// The version matrix sets `TEST_PG_MAJOR`. Without it, the tests use the first server in `PATH`.
 #[tokio::test]
 async fn the_tests_run_on_the_requested_postgresql_version() {
-    let server = start();
+    let server = start_copy();
     let client = connect(&server.conninfo("postgres")).await;
     let row =
         client.query_one("select current_setting('server_version_num')::int / 10000", &[]).await.unwrap();

@@ -7,6 +7,7 @@ use crate::program::Ran;
 use crate::shop;
 use crate::shop::{Shape, figure, shop, shop_in, unknown};
 use crate::support;
+use crate::support::figures::{report, sized};
 use crate::support::queue::{ask, conninfo, migrate_in, number, run};
 use crate::support::{Db, database, server};
 use pgwake::config::Thresholds;
@@ -28,7 +29,9 @@ fn socket() -> std::path::PathBuf {
     std::path::PathBuf::from(of("host=")).join(format!(".s.PGSQL.{}", of("port=")))
 }
 
-async fn sizes(body: &'static str, large: &str) {
+/// `large` makes a payload of the type `body` from the text `$text`. Only the benchmark has `megabytes` of it.
+async fn sizes(body: &'static str, large: &str, megabytes: u32) {
+    let large = large.replace("$text", &format!("repeat('x', {})", sized(5, megabytes) * 1_000_000));
     let shop = shop(Shape { body, ..Shape::default() }).await;
     for (id, state) in [(1, "new"), (2, "busy"), (3, "dead"), (4, "over")] {
         shop.sql(&format!(
@@ -51,6 +54,7 @@ async fn sizes(body: &'static str, large: &str) {
     };
     let ran = on(&["status", "--json"]).await.unwrap();
     let status = shop::status_of(&ran);
+    report("figures that timed out", unknown(&status).len() as f64);
     assert_eq!(unknown(&status), Vec::<String>::new());
     assert_eq!(figure(&status, "ready") + figure(&status, "expired") + figure(&status, "failed"), 3);
     let cost = meter.taken();
@@ -91,17 +95,17 @@ async fn sizes(body: &'static str, large: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn huge_text_payloads_are_not_fetched_in_full() {
-    sizes("text", "repeat('x', 300000000)").await;
+    sizes("text", "$text", 300).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn huge_jsonb_payloads_are_not_fetched_in_full() {
-    sizes("jsonb", "to_jsonb(repeat('x', 100000000))").await;
+    sizes("jsonb", "to_jsonb($text)", 100).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn huge_bytea_payloads_are_not_fetched_in_full() {
-    sizes("bytea", "convert_to(repeat('x', 100000000), 'UTF8')").await;
+    sizes("bytea", "convert_to($text, 'UTF8')", 100).await;
 }
 
 /// A migrated database with the given encoding.

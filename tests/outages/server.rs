@@ -125,23 +125,21 @@ async fn our_sessions_survive_the_idle_timeouts_of_the_server() {
     run(&admin, "alter system set idle_session_timeout = '1s'").await;
     run(&admin, "alter system set idle_in_transaction_session_timeout = '1s'").await;
     run(&admin, "select pg_reload_conf()").await;
-    let set = async || {
-        let now = support::queue::ask(&admin, "select current_setting('idle_session_timeout')").await;
-        (now.as_deref() == Some("1s")).then_some(())
-    };
-    support::wait_until("the setting is in force", support::DEADLINE, set).await;
     // Once the timeout has ended this idle session, it would have ended pgwake's too.
-    support::wait_until("the server ends who is quiet", support::DEADLINE, async || {
-        admin.is_closed().then_some(())
-    })
-    .await;
+    let idle_out = async || {
+        let quiet = support::connect(stage.db.conninfo()).await;
+        support::wait_until("an idle session ends", support::DEADLINE, async || {
+            quiet.is_closed().then_some(())
+        })
+        .await;
+    };
+    idle_out().await;
     let before = stage.pids("").await;
-    let quiet = stage.outside().await;
-    support::wait_until("once more", support::DEADLINE, async || quiet.is_closed().then_some(())).await;
+    idle_out().await;
     let mut after = stage.pids("").await;
     after.retain(|pid| before.contains(pid));
     assert_eq!(after.len(), before.len(), "nobody of ours was ended");
-    assert!(outage::is_well(&stage.screen.text()), "{}", stage.screen.text());
+    stage.screen.wait("all is well", outage::is_well);
     assert!(!stage.says().contains("57P05"), "{}", stage.says());
     stage.enqueue().await;
     stage.until_all_done().await;

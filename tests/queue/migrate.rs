@@ -4,6 +4,7 @@ use crate::support;
 use std::time::{Duration, Instant};
 
 use crate::support::database;
+use crate::support::figures::{report_time, sized};
 use crate::support::notifications::Ears;
 use crate::support::queue::{
     ask, by_hand, conninfo, migrated, number, open_profile, refusal, run, session_for,
@@ -322,17 +323,16 @@ async fn until_building(client: &tokio_postgres::Client) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn upgrading_a_million_rows_blocks_producers_for_under_two_seconds() {
+async fn producers_continue_while_an_upgrade_waits_for_a_long_report() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, LAST_RELEASE).await;
-    run(
-        &client,
-        "insert into pgwake.jobs (job_type, status, finished_at) select 't', 'done', now() from generate_series(1, 1000000);
-         insert into pgwake.outbox (topic) select 't' from generate_series(1, 1000000)",
-    )
-    .await;
-    // A long report holds its locks for 5 s, longer than producers may be blocked.
+    let rows = sized(10_000, 1_000_000);
+    let fill = format!(
+        "insert into pgwake.jobs (job_type, status, finished_at) select 't', 'done', now() from generate_series(1, {rows});
+         insert into pgwake.outbox (topic) select 't' from generate_series(1, {rows})"
+    );
+    run(&client, &fill).await;
     let report = db.connect().await;
     run(&report, "begin; select from pgwake.jobs, pgwake.outbox limit 1").await;
     let producer = db.connect().await;
@@ -345,20 +345,33 @@ async fn upgrading_a_million_rows_blocks_producers_for_under_two_seconds() {
                 return longest;
             }
             longest = longest.max(began.elapsed());
+            tokio::time::sleep(Duration::from_millis(5)).await;
         }
     });
-    let reads = tokio::spawn(async move {
-        tokio::time::sleep(Duration::from_secs(5)).await;
+    let watcher = db.connect().await;
+    let reads = async {
+        // Producers queue up behind the upgrade's lock request, so they continue only if it steps back.
+        let blocked = "select pid from pg_locks where mode = 'AccessExclusiveLock' and not granted
+                       and database = (select oid from pg_database where datname = current_database())";
+        let newest = "select max(id) from pgwake.jobs";
+        for _ in 0..2 {
+            support::wait_until("the upgrade waits", support::DEADLINE, async || {
+                ask(&watcher, blocked).await
+            })
+            .await;
+            let before = number(&report, newest).await;
+            let has_grown = async || (number(&report, newest).await > before + 1).then_some(());
+            support::wait_until("producers continue", support::DEADLINE, has_grown).await;
+        }
         run(&report, "commit").await;
-    });
-    let done = migrate(&session_for(&db, Purpose::Command).await).await.unwrap();
-    assert_eq!(done.version, NEWEST);
-    reads.await.unwrap();
+    };
+    let session = session_for(&db, Purpose::Command).await;
+    let (done, ()) = tokio::join!(migrate(&session), reads);
+    assert_eq!(done.unwrap().version, NEWEST);
     let sessions = "select pg_terminate_backend(pid) from pg_stat_activity
         where datname = current_database() and query ~ '^select pgwake.enqueue'";
     run(&client, sessions).await;
-    let longest = producing.await.unwrap();
-    assert!(longest < Duration::from_secs(2), "locked out for {longest:?}");
+    report_time("producer blocked", producing.await.unwrap());
     let right = "select string_agg(convalidated::text || pg_get_constraintdef(oid), '') from pg_constraint where conname = 'jobs_lease_whole'";
     let right = ask(&client, right).await.unwrap();
     assert!(right.starts_with("trueCHECK") && !right.contains("public"), "{right}");

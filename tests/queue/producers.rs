@@ -52,6 +52,12 @@ async fn within_the_debounce(client: &Client, ears: &Ears, sequence: &str, sql: 
     .await
 }
 
+/// Runs `sql` once, in one message with a simulated wake-up. Returns how many wake-ups it sent.
+async fn right_after_a_wake_up(client: &Client, ears: &Ears, sequence: &str, sql: &str) -> usize {
+    run(client, &format!("select setval('{sequence}', {NOW_MS}); {sql}")).await;
+    heard(ears).await
+}
+
 async fn long_ago(client: &Client, sequence: &str) {
     run(client, &format!("select setval('{sequence}', {NOW_MS} - 100)")).await;
 }
@@ -67,14 +73,14 @@ async fn an_empty_queue_is_woken_even_right_after_the_last_wake_up() {
     for [sequence, table, _, call] in QUEUES {
         for _ in 0..3 {
             run(&client, &format!("truncate {table}")).await;
-            assert_eq!(within_the_debounce(&client, &ears, sequence, call).await, 1, "{call}");
+            assert_eq!(right_after_a_wake_up(&client, &ears, sequence, call).await, 1, "{call}");
             let woken = number(&client, &format!("select {NOW_MS} - last_value from {sequence}")).await;
             assert!((0..30_000).contains(&woken), "the time of the wake-up is kept: {woken} ms ago");
             // Running jobs don't count as waiting work, so a wake-up is still sent.
             let held = "locked_by = 'w', locked_until = now() + '1 h', lease_token = gen_random_uuid()";
             let running = if table == "pgwake.jobs" { "running" } else { "PROCESSING" };
             run(&client, &format!("update {table} set status = '{running}', {held}")).await;
-            assert_eq!(within_the_debounce(&client, &ears, sequence, call).await, 1, "{call}");
+            assert_eq!(right_after_a_wake_up(&client, &ears, sequence, call).await, 1, "{call}");
         }
     }
 }
@@ -113,7 +119,7 @@ async fn only_work_that_is_due_and_fresh_counts_as_waiting() {
             ),
         )
         .await;
-        assert_eq!(within_the_debounce(&client, &ears, sequence, call).await, 1, "{due}");
+        assert_eq!(right_after_a_wake_up(&client, &ears, sequence, call).await, 1, "{due}");
     }
 }
 
@@ -172,7 +178,7 @@ async fn a_transaction_sends_at_most_one_wake_up_and_decides_at_commit() {
         // Other jobs are waiting when these are added, but gone by the time of the commit.
         run(&client, &format!("begin; {call}; {call}")).await;
         run(&other, &format!("delete from {table}")).await;
-        let woken = within_the_debounce(&client, &ears, sequence, "commit").await;
+        let woken = right_after_a_wake_up(&client, &ears, sequence, "commit").await;
         assert_eq!(woken, 1, "its own jobs are no work that waits: {call}");
     }
 }
@@ -218,7 +224,7 @@ async fn a_repeatable_read_transaction_always_sends_a_wake_up() {
     run(&client, &format!("begin isolation level repeatable read; {call}")).await;
     run(&other, "delete from pgwake.jobs").await;
     heard(&ears).await;
-    assert_eq!(within_the_debounce(&client, &ears, sequence, "commit").await, 1);
+    assert_eq!(right_after_a_wake_up(&client, &ears, sequence, "commit").await, 1);
 }
 
 #[tokio::test]
@@ -264,7 +270,7 @@ async fn debouncing_does_not_affect_other_producers() {
     let [sequence, _, _, call] = QUEUES[0];
     run(&client, call).await;
     heard(&ears).await;
-    let woken = within_the_debounce(&client, &ears, sequence, "select pgwake.enqueue('t')").await;
+    let woken = right_after_a_wake_up(&client, &ears, sequence, "select pgwake.enqueue('t')").await;
     assert_eq!(woken, 1, "pgwake.enqueue always sends one");
     let woken =
         within_the_debounce(&client, &ears, sequence, "insert into pgwake.jobs (job_type) values ('t')")

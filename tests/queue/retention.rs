@@ -261,19 +261,13 @@ async fn a_worker_without_delete_rights_warns_once_and_keeps_working() {
     bench.enqueue(4).await;
     bench.until_done(10).await;
     // Pruning runs every second. Wait for it to fail once more, which must not repeat the warning.
-    let role = &without_delete_name(&bench);
-    let walks = format!(
-        "select count(*) from pg_stat_activity where usename = '{role}' and application_name like '%/prune%'"
-    );
-    wait_until("another walk", DEADLINE, async || (bench.number(&walks).await == 0).then_some(())).await;
-    wait_until("another walk", DEADLINE, async || (bench.number(&walks).await == 1).then_some(())).await;
-    wait_until("its end", DEADLINE, async || (bench.number(&walks).await == 0).then_some(())).await;
+    // Each pass opens a session of its own.
+    let sessions = "select sessions from pg_stat_database where datname = current_database()";
+    let before = bench.number(sessions).await;
+    wait_until("more passes", DEADLINE, async || (bench.number(sessions).await > before + 3).then_some(()))
+        .await;
     assert_eq!(worker.count(|e| matches!(e, WorkerEvent::PruneFailed { .. })), 1);
     assert_eq!(worker.stop().await.done, 4);
-}
-
-fn without_delete_name(bench: &Bench) -> String {
-    format!("no_delete_{}", bench.db.name)
 }
 
 async fn refusal(setup: Setup) -> WorkerError {

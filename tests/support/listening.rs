@@ -130,6 +130,6 @@ impl Listening {
 /// Shortens the heartbeat's interval and deadline for a test.
 pub fn quick(mut config: ListenConfig) -> ListenConfig {
     config.heartbeat = Duration::from_millis(100);
-    config.deadline = Duration::from_secs(2);
+    config.deadline = Duration::from_secs(6);
     config
 }

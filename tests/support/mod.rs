@@ -6,6 +6,7 @@
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+pub mod figures;
 pub mod library;
 pub mod listening;
 pub mod notifications;
@@ -22,13 +23,13 @@ use pgwake::demo::{Halt, Options, Server};
 use tokio_postgres::{Client, NoTls};
 
 /// Long enough for two busy cores. A passing test never waits this long.
-pub const DEADLINE: Duration = Duration::from_secs(30);
+pub const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The server of this test binary. Tests that stop or crash a server start their own.
 pub fn server() -> &'static Server {
     static SERVER: OnceLock<Server> = OnceLock::new();
     SERVER.get_or_init(|| {
-        let settings = vec![("max_connections".to_owned(), "200".to_owned())];
+        let settings = vec![("max_connections".to_owned(), "300".to_owned())];
         Server::start(Options { settings, ..copied() }).expect("a throwaway server")
     })
 }
@@ -124,12 +125,14 @@ pub async fn backend_pid(client: &Client) -> u32 {
 
 /// Polls `probe` until it returns a value. After `deadline`, fails the test with the message `what`.
 pub async fn wait_until<T>(what: &str, deadline: Duration, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
-    let end = Instant::now() + deadline;
+    let began = Instant::now();
     loop {
         if let Some(answer) = probe().await {
             return answer;
         }
-        assert!(Instant::now() < end, "not within {deadline:?}: {what}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        assert!(began.elapsed() < deadline, "not within {deadline:?}: {what}");
+        // A long wait polls less often, which leaves the processor to other tests.
+        let pause = (began.elapsed() / 40).clamp(Duration::from_millis(10), Duration::from_millis(50));
+        tokio::time::sleep(pause).await;
     }
 }

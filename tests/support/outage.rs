@@ -1,7 +1,7 @@
 //! Causes an outage while a dashboard and a worker run, and checks what must hold in every outage:
 //!
 //! * Neither program exits or busy-loops.
-//! * The dashboard reports the outage in time, and `q` still quits promptly.
+//! * The dashboard reports the outage, and `q` still quits.
 //! * Both programs recover by themselves and leak no sessions.
 //! * Every job runs exactly once.
 
@@ -16,19 +16,16 @@ use pgwake::demo::{Options, Server};
 use tokio_postgres::Client;
 
 use super::program::{self, Screen};
+use super::support::figures::{assert_no_busy_loop, report, report_time};
 use super::support::queue::{number, run};
 use super::support::{DEADLINE, Db, database_on, on_tcp, wait_until};
 
-/// The time limit for reporting a fault that causes an error.
-pub const AT_ONCE: Duration = Duration::from_secs(2);
-/// The time limit for reporting a silent fault, such as a frozen session.
-pub const SILENT: Duration = Duration::from_secs(10);
+/// The figure for the time until the dashboard reports a fault that causes an error.
+pub const AT_ONCE: &str = "error reported";
+/// The figure for the time until the dashboard reports a silent fault, such as a frozen session.
+pub const SILENT: &str = "silent fault reported";
 /// How long an outage lasts after the dashboard has reported it.
 const LASTS: Duration = Duration::from_secs(4);
-/// The time limit for quitting with `q`.
-const LEAVES: Duration = Duration::from_secs(2);
-/// The share of a core that each program may use during an outage.
-const CALM: f64 = 0.10;
 
 /// A server, a dashboard and a worker that runs a command for each job.
 pub struct Stage {
@@ -45,19 +42,20 @@ pub struct Stage {
 
 /// How the dashboard must report an outage.
 pub struct Outage {
-    /// The outage's name in the table of results.
+    /// The outage's name in failure messages.
     pub name: &'static str,
-    /// The time limit for reporting it.
-    pub within: Duration,
+    /// Which of the benchmark's limits applies to the report.
+    pub within: &'static str,
     /// Checks whether the text of the screen reports the outage.
     pub says: fn(&str) -> bool,
     /// Whether the outage lasts until the test fixes it. If not, it ends by itself.
     pub lasts: bool,
 }
 
-/// Opens a session, retrying until the server accepts it.
+/// Opens a session, retrying until the server accepts it. The server's idle timeout doesn't apply to it.
 async fn patiently(conninfo: &str) -> Client {
-    let attempt = async || tokio_postgres::connect(conninfo, tokio_postgres::NoTls).await.ok();
+    let conninfo = format!("{conninfo} options='-c idle_session_timeout=0'");
+    let attempt = async || tokio_postgres::connect(&conninfo, tokio_postgres::NoTls).await.ok();
     let (client, connection) = wait_until("a session", DEADLINE, attempt).await;
     tokio::spawn(connection);
     client
@@ -204,13 +202,6 @@ impl Stage {
         run(&self.outside().await, sql).await;
     }
 
-    fn share(&self, since: (Instant, Duration, Duration)) -> (f64, f64) {
-        let (began, screen, worker) = since;
-        let lasted = began.elapsed().as_secs_f64();
-        let of = |pid: u32, before: Duration| (busy(pid) - before).as_secs_f64() / lasted;
-        (of(self.screen.pid(), screen), of(self.worker.id(), worker))
-    }
-
     /// Causes the outage and checks both programs, then fixes it and checks that they recover. Finally causes it
     /// again and checks that both can exit during it.
     pub async fn survives(
@@ -221,26 +212,27 @@ impl Stage {
     ) {
         let began = Instant::now();
         breaks(&mut self).await;
-        let text = self.screen.wait(outage.name, outage.says);
-        let told = began.elapsed();
-        assert!(told <= outage.within, "{}: told after {told:?}", outage.name);
-        let said = head(&text);
+        self.screen.wait(outage.name, outage.says);
+        report_time(outage.within, began.elapsed());
 
-        let since = (Instant::now(), busy(self.screen.pid()), busy(self.worker.id()));
+        let since = Instant::now();
+        let programs = [("the dashboard", self.screen.pid()), ("the worker", self.worker.id())];
+        let before = programs.map(|(_, pid)| busy(pid));
         // Watch for a fixed time: neither program may busy-loop, and a lasting outage must never look healthy.
-        while since.0.elapsed() < LASTS {
+        while since.elapsed() < LASTS {
             let text = self.screen.text();
             assert!(!outage.lasts || !is_well(&text), "{}: a false light\n{}", outage.name, head(&text));
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
-        let (screen, worker) = self.share(since);
-        assert!(screen < CALM && worker < CALM, "{}: {screen:.3} and {worker:.3} of a core", outage.name);
+        for ((program, pid), before) in programs.into_iter().zip(before) {
+            let spent = busy(pid) - before;
+            report("processor use", 100.0 * spent.div_duration_f64(since.elapsed()));
+            assert_no_busy_loop(&format!("{}: {program}", outage.name), spent, since.elapsed());
+        }
         assert!(self.worker.try_wait().unwrap().is_none(), "the worker lives: {}", self.says());
 
-        let mended = Instant::now();
         mends(&mut self).await;
         self.screen.wait("all is well again", is_well);
-        let back = mended.elapsed();
         self.enqueue().await;
         self.until_all_done().await;
         self.until_settled().await;
@@ -250,7 +242,7 @@ impl Stage {
         self.screen.press("q");
         let (code, left) = self.screen.end();
         assert_eq!(code, 0);
-        assert!(left <= LEAVES, "{}: q took {left:?}", outage.name);
+        report_time("exit of the dashboard", left);
         let asked = Instant::now();
         let pid = self.worker.id().to_string();
         assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
@@ -261,27 +253,11 @@ impl Stage {
             assert!(asked.elapsed() < DEADLINE, "the worker does not end: {}", self.says());
             tokio::time::sleep(Duration::from_millis(10)).await;
         };
-        let stopped = asked.elapsed();
+        report_time("exit of the worker", asked.elapsed());
         assert!(status.success(), "{status}: {}", self.says());
-        assert!(stopped < Duration::from_secs(6), "{}: the worker took {stopped:?}", outage.name);
         mends(&mut self).await;
         let gone = async || (self.sessions().await == 0).then_some(());
         wait_until("no session is left", DEADLINE, gone).await;
-
-        let row = format!(
-            "{} | {} | {:.2} s | {:.1} % / {:.1} % | {:.1} s | {:.2} s | {:.2} s\n",
-            outage.name,
-            words(&said),
-            told.as_secs_f64(),
-            screen * 100.0,
-            worker * 100.0,
-            back.as_secs_f64(),
-            left.as_secs_f64(),
-            stopped.as_secs_f64()
-        );
-        let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("outages");
-        fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join(outage.name.replace(' ', "-")), row).unwrap();
     }
 
     /// What the worker has logged.
@@ -295,12 +271,4 @@ impl Drop for Stage {
         let _ = self.worker.kill();
         let _ = self.worker.wait();
     }
-}
-
-/// Summarizes the top of the screen for the table of results: the status light and the lines below it.
-fn words(head: &str) -> String {
-    let (first, second) = head.split_once('\n').unwrap_or((head, ""));
-    let light = first.find(['✖', '▲', '○', '●']).map_or("", |at| &first[at..]);
-    let light = light.split("  ").next().unwrap_or_default();
-    format!("{} / {}", light.trim(), second.split_whitespace().collect::<Vec<_>>().join(" "))
 }

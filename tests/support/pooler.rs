@@ -3,11 +3,10 @@
 use std::os::unix::fs::chown;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 use pgwake::demo::Server;
 
-use super::support::wait_until;
+use super::support::{DEADLINE, wait_until};
 
 /// A running PgBouncer. Dropping it kills the process.
 pub struct Pooler {
@@ -63,7 +62,7 @@ impl Pooler {
         }
         let child = command.spawn().unwrap();
         let pooler = Self { child, port };
-        wait_until("the pooler takes connections", Duration::from_secs(30), async || {
+        wait_until("the pooler takes connections", DEADLINE, async || {
             std::net::TcpStream::connect(("127.0.0.1", port)).ok()
         })
         .await;

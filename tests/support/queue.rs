@@ -9,7 +9,7 @@ use pgwake::queue::{self, Audit, Change, ClaimRequest, Job, NewJob, Queue};
 use tokio::sync::OnceCell;
 use tokio_postgres::Client;
 
-use super::{Db, copy_of, database, server};
+use super::{DEADLINE, Db, copy_of, database, server, wait_until};
 
 /// A lease that outlasts every test.
 pub const LONG: Duration = Duration::from_secs(600);
@@ -78,6 +78,19 @@ pub async fn ask(client: &Client, sql: &str) -> Option<String> {
 /// Runs a query that returns a single integer.
 pub async fn number(client: &Client, sql: &str) -> i64 {
     ask(client, sql).await.expect("a number").parse().expect("a number")
+}
+
+/// The rows and index entries of one of pgwake's tables that have been read, dead ones included. Waits until pgwake's
+/// sessions have ended, because that's when a session reports its last reads.
+pub async fn entries_read(client: &Client, table: &str) -> i64 {
+    let sessions = "select count(*) from pg_stat_activity
+                    where datname = current_database() and application_name like 'pgwake/%'";
+    wait_until("no session", DEADLINE, async || (number(client, sessions).await == 0).then_some(())).await;
+    let read = format!(
+        "select seq_tup_read + (select sum(idx_tup_read) from pg_stat_user_indexes i where i.relid = t.relid)
+         from pg_stat_user_tables t where relid = 'pgwake.{table}'::regclass"
+    );
+    wait_until("statistics", DEADLINE, async || Some(number(client, &read).await).filter(|n| *n > 0)).await
 }
 
 /// Runs SQL statements, and panics on an error.

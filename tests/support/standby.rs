@@ -1,10 +1,8 @@
 //! A real standby: a copy of a stopped primary that streams from it.
 
-use std::time::Duration;
-
 use pgwake::demo::{Halt, Options, Server};
 
-use super::{connect, on_tcp, wait_until};
+use super::{DEADLINE, connect, on_tcp, wait_until};
 
 /// A primary and its hot standby.
 pub struct Pair {
@@ -58,7 +56,7 @@ impl Pair {
         let second = connect(&self.standby.conninfo("postgres")).await;
         let written: String = ask(&first, "select pg_current_wal_lsn()::text").await;
         let sql = format!("select coalesce(pg_last_wal_replay_lsn() >= '{written}'::pg_lsn, false)::text");
-        wait_until("the standby has caught up", Duration::from_secs(30), async || {
+        wait_until("the standby has caught up", DEADLINE, async || {
             (ask(&second, &sql).await == "true").then_some(())
         })
         .await;

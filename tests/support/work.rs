@@ -9,14 +9,18 @@ use std::time::Duration;
 use pgwake::config;
 use pgwake::demo::Server;
 use pgwake::model::{Event, WorkerEvent};
-use pgwake::postgres::{Conninfo, Options, Purpose, Session};
+use pgwake::postgres::{Conninfo, Options};
+use pgwake::queue::Job;
 use pgwake::queue::profile::{Profile, builtin};
-use pgwake::queue::{Job, migrate};
 use pgwake::worker::{self, Handler, HandlerError, Setup, Stop, Summary, WorkerError};
 use tokio::task::JoinHandle;
 use tokio_postgres::Client;
 
-use crate::support::{DEADLINE, Db, database, database_on, wait_until};
+use crate::support::queue::{migrate_in, migrated};
+use crate::support::{DEADLINE, Db, database_on, wait_until};
+
+/// A lease that a test can wait out. It's renewed after 3 s, and survives a stall of several seconds.
+pub const SHORT_LEASE: Duration = Duration::from_secs(9);
 
 /// Worker settings with short timings. The fallback interval is long, so that no test sees that scan by accident.
 pub fn settings() -> config::WorkerSettings {
@@ -45,18 +49,18 @@ pub struct Bench {
 
 impl Bench {
     pub async fn new() -> Self {
-        Self::over(database().await).await
+        Self::over(migrated().await).await
     }
 
     pub async fn on(server: &Server) -> Self {
-        Self::over(database_on(server).await).await
+        let db = database_on(server).await;
+        migrate_in(&db).await;
+        Self::over(db).await
     }
 
     async fn over(db: Db) -> Self {
         let given = Options { conninfo: Some(db.conninfo().to_owned()), ..Options::default() };
         let conninfo = Conninfo::resolve(&given, &|_| None).unwrap();
-        let session = Session::connect(&conninfo, Purpose::Command).await.unwrap();
-        migrate(&session).await.unwrap();
         Self { sql: db.connect().await, db, conninfo }
     }
 
@@ -131,6 +135,15 @@ impl Bench {
         rows.iter().map(|r| r.get(0)).collect()
     }
 
+    /// Waits until one session listens, and returns its pid.
+    pub async fn listener(&self) -> i32 {
+        wait_until("one listener", DEADLINE, async || match self.pids("listen").await[..] {
+            [pid] => Some(pid),
+            _ => None,
+        })
+        .await
+    }
+
     pub async fn terminate(&self, pid: i32) {
         self.run(&format!("select pg_terminate_backend({pid})")).await;
     }
@@ -180,6 +193,12 @@ impl Running {
 
     pub fn count(&self, what: impl Fn(&WorkerEvent) -> bool) -> usize {
         self.worker_events().iter().filter(|e| what(e)).count()
+    }
+
+    /// How many jobs the worker has claimed.
+    pub fn claimed(&self) -> u64 {
+        let jobs = |event| if let WorkerEvent::Claim { jobs, .. } = event { jobs } else { 0 };
+        self.worker_events().into_iter().map(jobs).sum()
     }
 
     pub async fn until(&self, what: &str, which: impl Fn(&WorkerEvent) -> bool) -> WorkerEvent {

@@ -7,8 +7,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use crate::support::figures::report_time;
 use crate::support::{DEADLINE, wait_until};
-use crate::work::{Bench, Running, profile, settings};
+use crate::work::{Bench, Running, SHORT_LEASE, profile, settings};
 use pgwake::config;
 use pgwake::model::WorkerEvent;
 use pgwake::worker::{Exec, ExecError};
@@ -183,9 +184,10 @@ async fn at_its_deadline_a_command_is_stopped_with_its_children() {
         file.display()
     );
     let began = Instant::now();
-    let error = error_of(sh(&script).deadline(Some(Duration::from_secs(1)))).await;
-    assert_eq!(error, "stopped at its deadline of 1s: late");
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+    let deadline = Duration::from_secs(5);
+    let error = error_of(sh(&script).deadline(Some(deadline))).await;
+    assert_eq!(error, "stopped at its deadline of 5s: late");
+    report_time("failure recorded after the deadline", began.elapsed().saturating_sub(deadline));
     until_gone(&pids(&file, 2).await).await;
 }
 
@@ -196,7 +198,7 @@ async fn a_lost_lease_stops_the_command_and_its_children() {
     let file = dir.path().join("pids");
     bench.insert(1).await;
     let script = format!("sleep 600 & echo $$ >> {0}; echo $! >> {0}; wait", file.display());
-    let lease = Duration::from_secs(1);
+    let lease = SHORT_LEASE;
     let worker = bench.start(config::WorkerSettings { lease, ..settings() }, sh(&script)).await;
     let running = pids(&file, 2).await;
     assert!(running.iter().all(|p| state_of(p).is_some()));
@@ -245,14 +247,19 @@ async fn a_hundred_commands_run_at_once_and_leave_no_zombie() {
     let dir = tempfile::tempdir().unwrap();
     bench.insert(100).await;
     // Each command waits until all 100 have started.
+    let go = dir.path().join("go");
     let script = format!(
-        "touch {0}/$PGWAKE_JOB_ID; until [ $(ls {0} | wc -l) = 100 ]; do sleep 0.2; done",
-        dir.path().display()
+        ": > {}/$PGWAKE_JOB_ID; until [ -e {} ]; do sleep 1; done",
+        dir.path().display(),
+        go.display()
     );
     let worker = Running::start(
         bench.setup(config::WorkerSettings { batch: 100, concurrency: 100, ..settings() }),
         sh(&script),
     );
+    let started = || fs::read_dir(dir.path()).unwrap().count();
+    wait_until("all have started", DEADLINE, async || (started() == 100).then_some(())).await;
+    fs::write(go, "").unwrap();
     bench.until_done(100).await;
     assert_eq!(worker.stop().await.done, 100);
     // Other tests in this process have children too, which may briefly be zombies.

@@ -10,6 +10,7 @@ use pgwake::queue::profile::Profile;
 use pgwake::worker::Setup;
 use tokio::sync::Notify;
 
+use crate::support::figures::side_by_side;
 use crate::support::queue::{ask, migrated, number, run};
 use crate::support::{DEADLINE, wait_until};
 use crate::tables::{Table, count, insert};
@@ -70,7 +71,7 @@ async fn only_the_job_that_kills_its_worker_fails() {
         (Table::NoToken, 5, 1),
         (Table::NoHolder, 2, 1),
     ];
-    for (table, most, sessions) in cases {
+    side_by_side(cases.map(|(table, most, sessions)| async move {
         let (bench, p) = table.create().await;
         for (job_type, n) in [("boom", 1), ("mail", 4), ("boom", 1), ("mail", 4)] {
             bench.run(&insert(&p, job_type, n)).await;
@@ -87,7 +88,8 @@ async fn only_the_job_that_kills_its_worker_fails() {
         let explained =
             format!("select count(*) from {} where last_error like 'lease expired %'", p.relation());
         assert_eq!(bench.number(&explained).await, 2, "{table:?}");
-    }
+    }))
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

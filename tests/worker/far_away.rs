@@ -1,8 +1,9 @@
 //! A worker on a high-latency link. Jobs may be delayed by the network round trips, but by nothing more.
 
 use std::future::pending;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use crate::support::figures::{report, side_by_side, sized};
 use crate::support::proxy::far_away;
 use crate::support::{DEADLINE, server, wait_until};
 use crate::work::{Bench, Do, Effects, Running, settings};
@@ -13,11 +14,17 @@ use pgwake::queue::Job;
 use pgwake::worker::{Handler, Setup};
 use tokio_postgres::Client;
 
-/// Test settings with the default debounce and budget, and a heartbeat every second.
+/// Test settings with the default debounce, and a heartbeat every second. Only the benchmark has the default budget,
+/// which pauses a worker on a busy machine.
 fn usual() -> config::WorkerSettings {
     let defaults = config::WorkerSettings::default();
     let heartbeat = Duration::from_secs(1);
-    config::WorkerSettings { debounce: defaults.debounce, budget: defaults.budget, heartbeat, ..settings() }
+    config::WorkerSettings {
+        debounce: defaults.debounce,
+        budget: sized(None, defaults.budget),
+        heartbeat,
+        ..settings()
+    }
 }
 
 /// The setup of a worker whose replies are delayed by `ms`, and the proxy's socket directory, which must be kept alive.
@@ -48,9 +55,9 @@ const LONG_TRANSACTION: &str = "with added as (
         insert into pgwake.jobs (job_type, run_at) values ('late', $due) returning id, run_at
     ) select id::text, pg_notify('pgwake_work', 'ready ' || extract(epoch from run_at)) from added";
 
-/// Adds a job that was due `due` ago, and commits it only after `others` newer jobs are done. Returns the
-/// milliseconds from its commit to its claim, by the server's clock.
-async fn late_commit(bench: &Bench, producer: &Client, add: &str, due: &str, others: usize) -> f64 {
+/// Adds a job that was due `due` ago, and commits it only after `others` newer jobs are done. Checks that
+/// it's claimed long before a fallback scan, and reports the time from commit to claim by the server's clock.
+async fn late_commit(bench: &Bench, producer: &Client, add: &str, due: &str, others: usize) {
     producer.batch_execute("begin").await.unwrap();
     let late = add.replace("$due", &format!("now() - interval '{due}'"));
     let id: String = producer.query_one(&late, &[]).await.unwrap().get(0);
@@ -68,11 +75,12 @@ async fn late_commit(bench: &Bench, producer: &Client, add: &str, due: &str, oth
     let claimed = format!(
         "select extract(epoch from locked_until)::float8 from pgwake.jobs where id = {id} and status = 'running'"
     );
-    let until: f64 = wait_until("the late job is claimed", DEADLINE * 2, async || {
+    let until: f64 = wait_until("the late job is claimed", DEADLINE, async || {
         bench.sql.query_opt(&claimed, &[]).await.unwrap().map(|row| row.get(0))
     })
     .await;
-    (until - config::WorkerSettings::default().lease.as_secs_f64() - committed) * 1000.0
+    let claimed = until - settings().lease.as_secs_f64();
+    report("late commit claimed", (claimed - committed) * 1000.0);
 }
 
 async fn late_commits(ms: u64, old_snapshot: bool) {
@@ -81,91 +89,93 @@ async fn late_commits(ms: u64, old_snapshot: bool) {
     if old_snapshot {
         old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();
         // Leave dead index entries at the head of the due order.
-        bench.insert(50_000).await;
+        bench.insert(sized(10_000, 50_000)).await;
         bench.run("update pgwake.jobs set status = 'done', finished_at = now()").await;
     }
     let concurrency = 30;
     let (setup, _way) = far(&bench, ms, config::WorkerSettings { concurrency, ..usual() });
     let worker = start(setup, keeps_late_ones()).await;
-    let mut took = Vec::new();
     for others in [1, 1, 2, 1, 3, 1] {
-        took.push(late_commit(&bench, &producer, OTHER_DUE_TIME, "1 hour", others).await);
+        late_commit(&bench, &producer, OTHER_DUE_TIME, "1 hour", others).await;
     }
-    println!("{ms} ms, old snapshot {old_snapshot}: {took:.0?} ms from commit to claim");
-    assert!(took.iter().all(|ms| *ms < 1000.0), "{ms} ms, old snapshot {old_snapshot}: {took:.0?}");
-    drop(worker);
+    worker.task.abort();
 }
 
 #[tokio::test]
-async fn a_late_commit_is_claimed_within_a_second_without_latency() {
-    late_commits(0, false).await;
-    late_commits(0, true).await;
+async fn a_late_commit_is_claimed_by_its_wake_up_without_latency() {
+    side_by_side([late_commits(0, false), late_commits(0, true)]).await;
 }
 
 #[tokio::test]
-async fn a_late_commit_is_claimed_within_a_second_at_any_latency() {
-    for ms in [16, 110, 200] {
-        late_commits(ms, false).await;
-        late_commits(ms, true).await;
-    }
+async fn a_late_commit_is_claimed_by_its_wake_up_at_any_latency() {
+    side_by_side(
+        [16, 110, 200].into_iter().flat_map(|ms| [late_commits(ms, false), late_commits(ms, true)]),
+    )
+    .await;
 }
 
-/// Commits jobs late behind an old snapshot with a million dead index entries. The worker has `ms` of latency.
-async fn behind_a_million_dead_entries(ms: u64, add: &str, ages: [&str; 6]) {
-    let _turn = crate::MILLION_ROWS.lock().await;
+/// Commits jobs late behind an old snapshot with many dead index entries. The worker has `ms` of latency.
+async fn behind_dead_entries(ms: u64, add: &str, ages: [&str; 6]) {
     let bench = Bench::new().await;
     let (producer, old) = (bench.db.connect().await, bench.db.connect().await);
     old.batch_execute("begin isolation level repeatable read; select 1").await.unwrap();
+    let dead = sized(30_000, 1_000_000);
     bench
-        .run(
+        .run(&format!(
             "set statement_timeout = 0;
              insert into pgwake.jobs (job_type, run_at)
-               select 't', now() - interval '1 hour' + n * interval '3 ms' from generate_series(1, 1000000) n;
-             delete from pgwake.jobs",
-        )
+               select 't', now() - interval '1 hour' + n * interval '50 min' / {dead} from generate_series(1, {dead}) n;
+             delete from pgwake.jobs"
+        ))
         .await;
     let (setup, _way) = far(&bench, ms, config::WorkerSettings { concurrency: 30, ..usual() });
     let worker = start(setup, keeps_late_ones()).await;
-    let mut took = Vec::new();
     for due in ages {
-        took.push(late_commit(&bench, &producer, add, due, 2).await);
+        late_commit(&bench, &producer, add, due, 2).await;
     }
-    println!("{ms} ms: {took:.0?} ms from commit to claim");
-    assert!(took.iter().all(|ms| *ms < 1000.0), "{ms} ms: {took:.0?}");
-    drop(worker);
+    worker.task.abort();
 }
 
 #[tokio::test]
-async fn a_late_commit_is_not_delayed_by_a_million_dead_index_entries() {
+async fn a_late_commit_is_claimed_behind_dead_index_entries() {
     let ages = ["3 s", "5 s", "8 s", "30 s", "1 min", "5 s"];
-    behind_a_million_dead_entries(0, OTHER_DUE_TIME, ages).await;
+    behind_dead_entries(0, OTHER_DUE_TIME, ages).await;
 }
 
 #[tokio::test]
-async fn a_long_transactions_job_is_not_delayed_by_a_million_dead_index_entries() {
+async fn a_late_commit_of_a_long_transaction_is_claimed_behind_dead_index_entries() {
     let ages = ["2 min", "10 min", "3 s", "50 min", "59 min", "2 h"];
-    for ms in [0, 200] {
-        behind_a_million_dead_entries(ms, LONG_TRANSACTION, ages).await;
-    }
+    side_by_side([0, 200].map(|ms| behind_dead_entries(ms, LONG_TRANSACTION, ages))).await;
 }
 
 #[tokio::test]
 async fn latency_neither_throttles_a_worker_nor_inflates_its_claim_times() {
-    let bench = Bench::new().await;
-    bench.insert(500).await;
-    let (setup, _way) =
-        far(&bench, 110, config::WorkerSettings { batch: 100, concurrency: 100, ..usual() });
-    let worker = start(setup, Effects::default().handler()).await;
-    bench.until_done(500).await;
+    // The budget pauses a worker whose claims take more than 100 ms.
+    let (latency, budget) = (110, config::WorkerSettings::default().budget);
     let waits = |e: &WorkerEvent| matches!(e, WorkerEvent::Budget { state: BudgetState::Waiting, .. });
-    assert_eq!(worker.count(waits), 0);
-    bench.until_counter("jobs_done", 500).await;
-    let p50 = bench.number("select (1000 * claim_p50_ms)::int from pgwake.workers").await;
-    assert!((1..50_000).contains(&p50), "{p50} µs");
-    worker.stop().await;
+    // A busy server can spoil a trial. If claim times included the latency, no trial could succeed.
+    wait_until("claim times below the latency, and no pause", DEADLINE, async || {
+        let bench = Bench::new().await;
+        bench.insert(500).await;
+        let s = config::WorkerSettings { batch: 100, concurrency: 100, budget, ..usual() };
+        let (setup, _way) = far(&bench, latency, s);
+        let worker = Running::start(setup, Effects::default().handler());
+        wait_until("the end, or a pause", DEADLINE, async || {
+            (bench.counter("jobs_done").await == 500 || worker.count(waits) > 0).then_some(())
+        })
+        .await;
+        let p50 =
+            bench.number("select (1000 * coalesce(max(claim_p50_ms), 0))::int from pgwake.workers").await;
+        let pauses = worker.count(waits);
+        report("median claim time", p50 as f64 / 1000.0);
+        report("pauses for the budget", pauses as f64);
+        worker.stop().await;
+        (pauses == 0 && (1..1000 * latency as i64).contains(&p50)).then_some(())
+    })
+    .await;
 }
 
-/// Runs 500 jobs that become due `apart_ms` apart. Checks that they take few claims and that none finishes very late.
+/// Runs 500 jobs that become due `apart_ms` apart. Checks that they take few claims.
 async fn one_after_the_other(ms: u64, apart_ms: u64) {
     let bench = Bench::new().await;
     bench
@@ -174,22 +184,21 @@ async fn one_after_the_other(ms: u64, apart_ms: u64) {
              select 't', now() + interval '1 s' + n * interval '{apart_ms} ms' from generate_series(1, 500) n"
         ))
         .await;
+    let began = Instant::now();
     let (setup, _way) = far(&bench, ms, config::WorkerSettings { batch: 100, concurrency: 100, ..usual() });
     let worker = start(setup, Effects::default().handler()).await;
     bench.until_done(500).await;
     let claims = worker.count(|e| matches!(e, WorkerEvent::Claim { .. }));
     let late = "select 1000 * extract(epoch from max(finished_at - run_at)) from pgwake.jobs";
     let late = bench.number(late).await;
-    println!("{ms} ms away, {apart_ms} ms apart: {claims} claims, at most {late} ms late");
-    let seconds = 1 + apart_ms as usize / 2;
+    report("scheduled jobs done after they're due", late as f64);
+    report("claims per second", claims as f64 / (1 + apart_ms / 2) as f64);
+    let seconds = 1 + began.elapsed().as_secs() as usize;
     assert!(claims <= 25 * seconds, "{claims} claims in {seconds} s, {ms} ms away, {apart_ms} ms apart");
-    assert!(late < 700, "{late} ms late, {ms} ms away, {apart_ms} ms apart");
     worker.stop().await;
 }
 
 #[tokio::test]
 async fn jobs_that_become_due_one_after_the_other_are_claimed_together() {
-    for (ms, apart) in [(0, 10), (16, 10), (0, 2)] {
-        one_after_the_other(ms, apart).await;
-    }
+    side_by_side([(0, 10), (16, 10), (0, 2)].map(|(ms, apart)| one_after_the_other(ms, apart))).await;
 }

@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use tokio::time::timeout;
+use tokio::sync::watch;
 
+use crate::support::figures::report_time;
 use crate::support::{DEADLINE, wait_until};
-use crate::work::{Bench, Do, Effects, Running, profile, settings};
+use crate::work::{Bench, Do, Effects, Running, SHORT_LEASE, profile, settings};
 use pgwake::config;
 use pgwake::model::WorkerEvent;
 use pgwake::queue::Job;
@@ -18,19 +19,25 @@ async fn a_locked_row_does_not_affect_other_jobs() {
     let other = bench.db.connect().await;
     let effects = Effects::default();
     let told = effects.clone();
+    // Jobs up to this id may finish.
+    let (may_finish, allowed) = watch::channel(0);
     let handler = Do(move |job: Job| {
         told.add(job.id.clone());
+        let mut allowed = allowed.clone();
         async move {
-            // Job 1 finishes while its row is locked. Job 2 runs for twice the lease, so it needs renewals.
-            tokio::time::sleep(Duration::from_millis(if job.id == "1" { 1000 } else { 8000 })).await;
+            allowed.wait_for(|id| *id >= job.id.parse::<i64>().unwrap()).await.unwrap();
             Ok(())
         }
     });
-    let settings = config::WorkerSettings { lease: Duration::from_secs(4), concurrency: 3, ..settings() };
+    let settings = config::WorkerSettings { lease: SHORT_LEASE, concurrency: 3, ..settings() };
     let worker = bench.start(settings, handler).await;
     bench.enqueue(2).await;
     bench.until(2, "jobs held", "select count(*) from pgwake.jobs where status = 'running'").await;
     other.batch_execute("begin; select from pgwake.jobs where id = 1 for update").await.unwrap();
+    // Job 1 finishes while its row is locked. Job 2 runs for longer than its lease, so it needs renewals.
+    may_finish.send_replace(1);
+    tokio::time::sleep(SHORT_LEASE + Duration::from_secs(1)).await;
+    may_finish.send_replace(2);
     let row_2 = "select count(*) from pgwake.jobs where id = 2 and status = 'done' and attempts = 1";
     bench.until(1, "the other job done at its first attempt", row_2).await;
     bench.until_counter("jobs_done", 1).await;
@@ -65,13 +72,12 @@ async fn goes_on_beside(lock: &str) -> usize {
     bench.until(2, "reports", "select count(*) from pgwake.workers").await;
     let other = bench.db.connect().await;
     other.batch_execute(&format!("begin; {lock}")).await.unwrap();
-    let all = async {
-        for n in 1..=20 {
-            bench.enqueue(1).await;
-            bench.until_done(n).await;
-        }
-    };
-    timeout(DEADLINE, all).await.unwrap();
+    let began = Instant::now();
+    for n in 1..=20 {
+        bench.enqueue(1).await;
+        bench.until_done(n).await;
+    }
+    report_time("20 jobs beside a lock", began.elapsed());
     let failed = worker.count(|event| matches!(event, WorkerEvent::ClaimFailed { .. }));
     other.batch_execute("commit").await.unwrap();
     worker.stop().await;

@@ -9,8 +9,6 @@ mod support;
 #[path = "../support/work.rs"]
 mod work;
 
-use tokio::sync::Mutex;
-
 mod basics;
 mod commands;
 mod crashes;
@@ -26,6 +24,3 @@ mod speed;
 mod steps;
 mod tables;
 mod types;
-
-/// Tests that write a million rows take turns. Together they would make each other late.
-static MILLION_ROWS: Mutex<()> = Mutex::const_new(());

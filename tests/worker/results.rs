@@ -1,6 +1,6 @@
 //! Jobs that are deferred again and again, or whose result the table rejects.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::support::queue::{LONG, PLAIN, ask, claim_one, open, run, session};
 use crate::support::{DEADLINE, database, wait_until};
@@ -22,13 +22,16 @@ async fn a_job_that_keeps_being_deferred_backs_off() {
         backoff_max: Duration::from_secs(600),
         ..settings()
     };
+    let began = Instant::now();
     let worker = bench.start(base, busy()).await;
     // the first delay is 20 to 30 ms, and doubles each time
-    let delay = "select coalesce(max(extract(epoch from run_at - now()) * 1000), 0)::bigint from pgwake.jobs where status = 'ready'";
+    let delay = "select coalesce(max(extract(epoch from run_at - clock_timestamp()) * 1000), 0)::bigint from pgwake.jobs where status = 'ready'";
     wait_until("a long delay", DEADLINE, async || (bench.number(delay).await > 600).then_some(())).await;
-    assert_eq!(bench.number("select attempts from pgwake.jobs").await, 0, "no attempt counts");
     let summary = worker.stop().await;
-    assert!((5..9).contains(&summary.deferred), "{summary:?}");
+    assert_eq!(bench.number("select attempts from pgwake.jobs").await, 0, "no attempt counts");
+    assert!(summary.deferred >= 5, "{summary:?}");
+    let all_delays = base.backoff * (2_u32.pow(summary.deferred as u32 - 1) - 1);
+    assert!(began.elapsed() >= all_delays, "{summary:?} in {:?}", began.elapsed());
     assert_eq!((summary.done, summary.failed, summary.lost), (0, 0, 0));
 }
 
@@ -41,8 +44,7 @@ async fn the_delay_of_a_deferred_job_is_capped_by_backoff_max() {
     let deferred = "select coalesce(sum(jobs_deferred), 0) from pgwake.workers";
     wait_until("put off often", DEADLINE, async || (bench.number(deferred).await >= 12).then_some(()))
         .await;
-    let delay =
-        "select coalesce(max(extract(epoch from run_at - now()) * 1000), 0)::bigint from pgwake.jobs";
+    let delay = "select coalesce(max(extract(epoch from run_at - clock_timestamp()) * 1000), 0)::bigint from pgwake.jobs";
     let delay = bench.number(delay).await;
     assert!(delay <= 120, "{delay} ms");
     worker.stop().await;

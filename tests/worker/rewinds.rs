@@ -10,6 +10,7 @@ use pgwake::sampler::{self, Sampler};
 use pgwake::worker::Setup;
 use tokio::sync::{Semaphore, watch};
 
+use crate::support::figures::side_by_side;
 use crate::support::queue::{LONG, act, key, open, open_profile, run, session, shown};
 use crate::support::{DEADLINE, connect, copied, server, wait_until};
 use crate::tables::{Table, count, insert};
@@ -25,7 +26,8 @@ async fn until_note(events: &Mutex<Vec<Event>>, words: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids() {
-    for (table, sessions) in Table::ALL.into_iter().zip([1, 2, 2, 1, 1]) {
+    let cases = Table::ALL.into_iter().zip([1, 2, 2, 1, 1]);
+    side_by_side(cases.map(|(table, sessions)| async move {
         let (bench, p) = table.create().await;
         bench.run(&insert(&p, "old", 10)).await;
         let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
@@ -60,7 +62,8 @@ async fn results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids(
         assert_eq!(ran, 20, "{table:?}");
         until_note(&worker.events, "the table's history has changed").await;
         assert_eq!(worker.stop().await.done, 20, "{table:?}: only the new jobs count as done");
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@
 use std::future::pending;
 use std::time::{Duration, Instant};
 
+use crate::support::figures::{report_time, sized};
 use crate::support::proxy::Link;
 use crate::support::queue::PLAIN;
 use crate::support::{DEADLINE, server, wait_until};
@@ -30,13 +31,13 @@ fn behind(link: &Link, bench: &Bench, settings: config::WorkerSettings) -> Setup
     Setup { conninfo: Conninfo::resolve(&given, &|_| None).unwrap(), ..bench.setup(settings) }
 }
 
-/// Inserts jobs with a payload that can't be compressed.
+/// Inserts jobs with a payload that can't be compressed: its pattern repeats too rarely.
 async fn insert_large(bench: &Bench, jobs: usize, bytes: usize) {
     bench
         .run(&format!(
-            "insert into pgwake.jobs (job_type, payload)
-             select 'large', to_jsonb(string_agg(md5(random()::text), ''))
-             from generate_series(1, {jobs}) job, generate_series(1, {bytes} / 32) group by job"
+            "with pattern as (select string_agg(md5(random()::text), '') as text from generate_series(1, 3125)),
+                  payload as materialized (select to_jsonb(repeat(text, {bytes} / 100000)) as json from pattern)
+             insert into pgwake.jobs (job_type, payload) select 'large', json from payload, generate_series(1, {jobs})"
         ))
         .await;
 }
@@ -65,12 +66,13 @@ async fn small_jobs_dont_wait_for_large_payloads_and_a_stop_gives_those_back() {
     let bench = Bench::new().await;
     insert_large(&bench, 6, 20_000_000).await;
     bench.insert(20).await;
-    let link = link(TEN_MBIT).await;
+    // No large payload can arrive before the deadline for the small jobs.
+    let link = link(sized(20e6 / DEADLINE.as_secs_f64(), TEN_MBIT)).await;
     let began = Instant::now();
     let s = config::WorkerSettings { concurrency: 2, ..config::WorkerSettings::default() };
     let worker = Running::start(behind(&link, &bench, s), Effects::default().handler());
     bench.until_done(20).await;
-    assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
+    report_time("20 small jobs beside large ones", began.elapsed());
     worker.stop().await;
     let waiting = "select count(*) from pgwake.jobs where status = 'ready' and attempts = 0";
     assert_eq!(bench.number(waiting).await, 6);

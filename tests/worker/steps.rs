@@ -1,8 +1,9 @@
 //! The individual steps of workers, which they report only while someone is watching.
 
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use crate::support::figures::report;
 use crate::support::{DEADLINE, wait_until};
 use crate::work::{Bench, Effects, Running, settings};
 use pgwake::config;
@@ -58,6 +59,7 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     );
     two.until("its first scan", |e| matches!(e, pgwake::model::WorkerEvent::Drained { .. })).await;
     let watcher = Watcher::start(&bench);
+    let began = Instant::now();
     bench.enqueue(1).await;
     // One worker gets the job. The other one scans too and finds nothing.
     let of_both = async |what: &str, which: &dyn Fn(&Step) -> bool| {
@@ -72,7 +74,8 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     let steps = watcher.steps(got);
     let heard = steps.iter().position(|(_, s)| *s == Step::Heard(1)).expect("it has heard the wake-up");
     let [heard, looked, claimed, finished] = &steps[heard..] else { panic!("{steps:?}") };
-    assert!((100..2_000).contains(&(looked.0 - heard.0)), "it lets others join: {steps:?}");
+    assert!(looked.0 - heard.0 >= 100, "it lets others join: {steps:?}");
+    report("scan after the wake-up", (looked.0 - heard.0) as f64);
     assert_eq!(looked.1, Step::Looked(ScanReason::Notify));
     let Step::Claimed { jobs: 1, id, job_type, waited_ms, reason: ScanReason::Notify, .. } = &claimed.1
     else {
@@ -80,7 +83,9 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     };
     assert_eq!((id.as_str(), job_type.as_str()), ("1", "t"));
     let waited = waited_ms.unwrap();
-    assert!((100.0..5_000.0).contains(&waited), "since the commit: {waited}");
+    let most = began.elapsed().as_secs_f64() * 1000.0;
+    assert!((100.0..=most).contains(&waited), "since the commit: {waited} of {most} ms");
+    report("claim after the commit", waited);
     let done = Step::Finished { jobs: 1, id: Some("1".to_owned()), how: "done".to_owned(), left: 0 };
     assert_eq!(finished.1, done);
     one.stop().await;

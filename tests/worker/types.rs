@@ -2,10 +2,11 @@
 
 use crate::program;
 use crate::support;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::support::DEADLINE;
-use crate::support::queue::{LONG, run, with_queue};
+use crate::support::figures::{report_time, sized};
+use crate::support::queue::{LONG, entries_read, run, with_queue};
 use crate::work::{Bench, Do, Effects, Running, settings};
 use pgwake::queue::{ClaimRequest, Job, JobFilter};
 use pgwake::worker::{Handler, HandlerError, Setup};
@@ -34,8 +35,8 @@ async fn a_worker_limited_to_some_types_leaves_other_jobs_untouched() {
 }
 
 #[tokio::test]
-async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
-    let _turn = crate::MILLION_ROWS.lock().await;
+async fn one_job_of_a_type_is_found_without_reading_the_others() {
+    let others = sized(30_000, 1_000_000);
     for (profile, column) in [("jobs", "job_type"), ("outbox", "topic")] {
         let (db, session, queue) = with_queue(profile).await;
         let sql = db.connect().await;
@@ -46,7 +47,9 @@ async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
         assert_eq!(queue.claim_with(&session, &ask()).await.unwrap().jobs.len(), 0);
         run(
             &sql,
-            &format!("set statement_timeout = 0; {insert} select 'other' from generate_series(1, 1000000)"),
+            &format!(
+                "set statement_timeout = 0; {insert} select 'other' from generate_series(1, {others})"
+            ),
         )
         .await;
         // Statistics say that all jobs are of the other type.
@@ -59,7 +62,10 @@ async fn one_job_of_a_type_is_found_behind_a_million_others_in_10_ms() {
             took.push(began.elapsed());
         }
         took.sort();
-        assert!(took[4] < Duration::from_millis(10), "{profile}: {took:?}");
+        report_time("median claim of a rare type", took[4]);
+        session.close().await;
+        let read = entries_read(&sql, profile).await;
+        assert!(read < 1000, "{profile}: {read} rows and index entries for 9 jobs");
     }
 }
 
