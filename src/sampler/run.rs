@@ -156,7 +156,8 @@ impl Sampler {
         let is_one_of_many = self.open.queues.len() > BATCH;
         let run = async {
             join!(
-                run_pass(
+                // boxed, as the future is too large for the stack of a debug build
+                Box::pin(run_pass(
                     &self.open.session,
                     queues,
                     &mut self.histories,
@@ -165,7 +166,7 @@ impl Sampler {
                     &thresholds,
                     self.passes,
                     is_one_of_many,
-                ),
+                )),
                 async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } },
             )
         };
