@@ -477,6 +477,8 @@ async fn cancel_and_terminate_only_affect_the_session_that_was_shown() {
     assert!(cancelled.ok, "{cancelled:?}");
     let (victim, code) = tokio::time::timeout(DEADLINE, sleeping).await.expect("cancelled").unwrap();
     assert_eq!(code, "57014");
+    // The cancel has aborted the transaction that was shown.
+    let seen = Session { transaction_age: None, ..seen };
     let ended = end(&mut operator, Ending::Terminate, &seen).await;
     assert!(ended.ok, "{ended:?}");
     wait_until("it is gone", DEADLINE, async || victim.is_closed().then_some(())).await;

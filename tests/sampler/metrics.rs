@@ -84,14 +84,18 @@ async fn scrapes_cause_no_extra_database_queries() {
     // Ask the server which sampler sessions exist, and when each began its last statement.
     let statements = "select count(*) || ': ' || string_agg(pid || ' ' || query_start, ', ' order by pid)
          from pg_stat_activity where datname = current_database() and application_name = 'pgwake/stats'";
-    let before = ask(&client, statements).await.unwrap();
-    assert!(before.starts_with("2: "), "fast lane and slow lane: {before}");
-    std::thread::scope(|scrapers| {
-        for _ in 0..2 {
-            scrapers.spawn(|| (0..100).for_each(|_| assert!(exporter.page().contains("pgwake_up 1"))));
-        }
-    });
-    assert_eq!(ask(&client, statements).await.unwrap(), before);
+    // The exporter also looks for new queues every few seconds, so one round of scrapes may overlap with that.
+    crate::support::wait_until("scrapes without a statement", crate::support::DEADLINE, async || {
+        let before = ask(&client, statements).await.unwrap();
+        assert!(before.starts_with("2: "), "fast lane and slow lane: {before}");
+        std::thread::scope(|scrapers| {
+            for _ in 0..2 {
+                scrapers.spawn(|| (0..100).for_each(|_| assert!(exporter.page().contains("pgwake_up 1"))));
+            }
+        });
+        (ask(&client, statements).await.unwrap() == before).then_some(())
+    })
+    .await;
     assert_eq!(value(&exporter.page(), "pgwake_samples_total"), Some(1.0));
 }
 
