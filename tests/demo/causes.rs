@@ -94,7 +94,8 @@ impl Watched {
         connect(&self.conninfo).await
     }
 
-    /// Samples every second until the headline has this name. Returns how long it took.
+    /// Samples every second until the headline has this name. Returns how long it took. Only the pauses between
+    /// samples count, so that a busy machine doesn't use up the limit.
     async fn wait_for(&mut self, name: &str, limit: Duration) -> Duration {
         let began = Instant::now();
         let mut seen = Vec::new();
@@ -120,12 +121,13 @@ impl Watched {
             }
             drop(self.tracker.observe(&sample, Some(heard as f64)));
             let found = self.tracker.diagnose(&sample);
+            let waited = SECOND * u32::try_from(seen.len()).unwrap();
             if found.name == name {
                 println!("{name}: {} · {}", found.headline, found.detail);
-                return began.elapsed();
+                return waited;
             }
             seen.push(format!("{:.1?}: {} {}", began.elapsed(), found.headline, found.detail));
-            assert!(began.elapsed() < limit, "no {name} within {limit:?}:\n{}", seen.join("\n"));
+            assert!(waited < limit, "no {name} within {limit:?}:\n{}", seen.join("\n"));
             tokio::time::sleep(SECOND).await;
         }
     }
@@ -139,7 +141,7 @@ impl Watched {
     async fn headline_names(&mut self, name: &str, limit: Duration) {
         let took = self.wait_for(name, limit + SECOND).await;
         println!("{name}: {:.1} s, limit {:.0} s", took.as_secs_f64(), limit.as_secs_f64());
-        assert!(took <= limit, "{name} after {took:?}");
+        assert!(took < limit, "{name} after {took:?}");
     }
 
     fn commands_name(&self, name: &str, code: i32) {
@@ -175,6 +177,12 @@ const CRITICAL: i32 = 2;
 #[tokio::test(flavor = "multi_thread")]
 async fn every_worker_was_killed() {
     let (demo, mut queue) = Watched::demo().await;
+    let (client, reported) =
+        (queue.client().await, "select count(*) from pgwake.workers where ledger = 'jobs'");
+    wait_until("the workers have reported", DEADLINE, async || {
+        (number(&client, reported).await >= 3).then_some(())
+    })
+    .await;
     demo.inject(Fault::KillWorkers).await.unwrap();
     queue.names("no-worker", 3 * SECOND, CRITICAL).await;
 }

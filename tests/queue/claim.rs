@@ -16,11 +16,17 @@ async fn claimers_at_the_same_moment_never_share_a_job() {
     fill(&main, &queue, 100).await;
     let gate = db.connect().await;
     let watch = db.connect().await;
+    let mut sessions = Vec::new();
+    for _ in 0..8 {
+        let session = session(&db).await;
+        session.set(&[("lock_timeout", "0")]).await.unwrap();
+        sessions.push(session);
+    }
     // Block all claimers on a table lock, so that they start at the same moment.
     run(&gate, "begin; lock table pgwake.jobs in access exclusive mode").await;
     let mut claimers = Vec::new();
-    for n in 0..8 {
-        let (session, queue) = (session(&db).await, queue.clone());
+    for (n, session) in sessions.into_iter().enumerate() {
+        let queue = queue.clone();
         claimers
             .push(tokio::spawn(async move { claim(&session, &queue, &format!("w{n}"), 10, LONG).await }));
     }
