@@ -63,6 +63,9 @@ class Bench:
         self.verbose = verbose
         self.filled: set[str] = set()
 
+    def jobs_of(self, peer: Peer) -> int:
+        return min(self.jobs, peer.most_jobs or self.jobs)
+
     def driver(self, peer: Peer) -> list[str]:
         """The program that fills and drains for a peer."""
         node = self.cache / "node"
@@ -94,7 +97,8 @@ class Bench:
 
     async def fill(self, peer: Peer) -> str:
         """The database with the jobs in it, made once by the peer's own bulk add; runs copy it."""
-        name = "full_" + re.sub(r"\W+", "_", peer.name.removesuffix(" --keep 0"))
+        jobs = self.jobs_of(peer)
+        name = f"full_{jobs}_" + re.sub(r"\W+", "_", peer.name.removesuffix(" --keep 0"))
         if name in self.filled:
             return name
         admin = await self.connect("postgres")
@@ -104,14 +108,14 @@ class Bench:
         if peer.name.startswith("pgwake"):
             program = str(peer.program or self.pgwake)
             check([program, "migrate", "--scratch"], env)
-            lines = "{}\n" * self.jobs
+            lines = "{}\n" * jobs
             check([program, "enqueue", "noop", "-"], env, lines)
         else:
-            check([*self.driver(peer), "fill", str(self.jobs)], env)
+            check([*self.driver(peer), "fill", str(jobs)], env)
         db = await self.connect(name)
         await db.execute("vacuum analyze")
         there = await db.fetchval(f"select count(*) from {peer.table}")
-        assert there == self.jobs, f"{peer.name}: {there} jobs instead of {self.jobs}"
+        assert there == jobs, f"{peer.name}: {there} jobs instead of {jobs}"
         await db.close()
         self.filled.add(name)
         return name
@@ -161,9 +165,9 @@ class Bench:
             self.judge(peer, output.read_text(errors="replace"))
             if peer.kept:
                 kept = await watch.fetchval(peer.kept)
-                wanted = 0 if peer.keeps == "nothing" else self.jobs
+                wanted = 0 if peer.keeps == "nothing" else self.jobs_of(peer)
                 assert kept == wanted, f"{peer.name}: {kept} finished jobs in the table instead of {wanted}"
-            return Run(self.jobs / seconds, ended_children() - before, used)
+            return Run(self.jobs_of(peer) / seconds, ended_children() - before, used)
         finally:
             if worker.poll() is None:
                 os.killpg(worker.pid, signal.SIGKILL)
@@ -206,7 +210,8 @@ class Bench:
         """Every job was handled once, by what the process itself counted."""
         found = re.findall(r"^(?:handled|done) (\d+)\b", said, re.MULTILINE)
         assert found, f"{peer.name} did not say how many jobs it handled: {said[-1000:]}"
-        assert int(found[-1]) == self.jobs, f"{peer.name} handled {found[-1]} jobs instead of {self.jobs}"
+        jobs = self.jobs_of(peer)
+        assert int(found[-1]) == jobs, f"{peer.name} handled {found[-1]} jobs instead of {jobs}"
 
 
 def check(words: list[str], env: dict[str, str], text: str = "") -> None:
@@ -234,7 +239,9 @@ def ended_children() -> float:
 
 def chosen(args: argparse.Namespace, known: list[Peer]) -> list[Peer]:
     """Who takes part: all, those that --only names, or the settings that --try names."""
-    by_name = {peer.name: peer for peer in known}
+    known = [peer for peer in known if args.rows == "both" or peer.at_defaults == (args.rows == "defaults")]
+    # --try starts from the tuned settings, which come first
+    by_name = {peer.name: peer for peer in reversed(known)}
     for name in args.only:
         if name not in by_name:
             sys.exit(f"--only {name}: no such peer; there are: {', '.join(by_name)}")

@@ -27,6 +27,10 @@ class Peer:
     settings: dict[str, object] = field(default_factory=dict)
     #: The binary, if it is not the one that everybody else is compared with.
     program: str | None = None
+    #: Whether it runs as most people run it: with its default batching and 10 jobs at a time.
+    at_defaults: bool = False
+    #: The largest drain, for settings that are too slow for more.
+    most_jobs: int | None = None
 
 
 def graphile(name: str, version: str, language: str, settings: dict[str, object]) -> Peer:
@@ -65,9 +69,27 @@ def pgwake(name: str, keeps: str, version: str, settings: dict[str, object]) -> 
     )
 
 
+#: Each queue's default batching, with 10 jobs at a time. 0 and -1 switch a local queue or a delay off.
+DEFAULTS: dict[str, dict[str, object]] = {
+    "pgwake": {"batch": 10, "concurrency": 10, "sessions": 1},
+    "graphile_worker (crate)": {"concurrency": 10, "size": 0, "delay": 0, "pool": 20},
+    "graphile-worker (npm)": {"jobs": 10, "pool": 10, "size": -1, "delay": -1},
+    "pg-boss": {"batch": 1, "workers": 10, "poll": 2000},
+    # It refuses fewer tasks than two batches.
+    "pgqueuer": {"batch": 10, "tasks": 20, "pool": 0},
+}
+
+
+def at_defaults(peer: Peer) -> Peer:
+    # Each worker of pg-boss fetches one job and then waits for its next poll.
+    most_jobs = 50 if peer.name == "pg-boss" else 20_000
+    return replace(peer, settings=DEFAULTS[peer.name], at_defaults=True, most_jobs=most_jobs)
+
+
 def all_peers(versions: dict[str, str], against: str | None) -> list[Peer]:
     """Everyone, at the settings that the README gives reasons for."""
-    known = peers(versions)
+    tuned = peers(versions)
+    known = tuned + [at_defaults(peer) for peer in tuned if peer.name in DEFAULTS]
     if against:
         ours = [peer for peer in known if peer.name.startswith("pgwake")]
         known += [replace(peer, name=peer.name.replace("pgwake", "pgwake (against)"), program=against) for peer in ours]

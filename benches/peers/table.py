@@ -72,11 +72,16 @@ def ours(row: Row) -> bool:
     return row.peer.name.startswith("pgwake")
 
 
+def alike(rows: list[Row], at_defaults: bool) -> list[Row]:
+    """The rows that are compared with each other: the tuned ones, or those at their defaults."""
+    return [row for row in rows if row.peer.at_defaults == at_defaults]
+
+
 def ratios(rows: list[Row]) -> list[tuple[str, list[tuple[str, float]]]]:
     """For each of ours: its median over the median of each of the others, and of the fastest of them."""
-    others = [row for row in rows if row.rates and not ours(row)]
     result = []
     for row in filter(lambda row: row.rates and ours(row), rows):
+        others = [other for other in alike(rows, row.peer.at_defaults) if other.rates and not ours(other)]
         pairs = [(other.title(), row.median / other.median) for other in others]
         if others:
             fastest = max(others, key=lambda other: other.median)
@@ -105,12 +110,17 @@ def plain(rows: list[Row]) -> str:
 
 
 def markdown(head: Head, rows: list[Row]) -> str:
+    groups = [alike(rows, at_defaults) for at_defaults in (False, True)]
+    tables = [markdown_table(group) for group in groups if group]
+    return "\n".join([*(f"{line}  " for line in head.text().splitlines()), "", *tables])
+
+
+def markdown_table(rows: list[Row]) -> str:
     mine = [row for row in rows if row.rates and ours(row)]
     names = [row.peer.name for row in mine]
     cells = ["queue", "version", "settings", "fences a late holder", "keeps of a done job", "jobs/s, median (min–max)"]
     cells += ["processor s, worker + server"] + [f"`{name}` is" for name in names]
-    lines = [*(f"{line}  " for line in head.text().splitlines()), ""]
-    lines += [f"| {' | '.join(cells)} |", f"|{'---|' * len(cells)}"]
+    lines = [f"| {' | '.join(cells)} |", f"|{'---|' * len(cells)}"]
     for row in sorted(rows, key=lambda row: -row.median if row.rates else 0.0):
         peer = row.peer
         cells = [peer.name, f"{peer.version} ({peer.language})", row.settings(), peer.fenced, peer.keeps]

@@ -3,7 +3,7 @@
 import { PgBoss } from "pg-boss";
 import { endOnTerm, parts, words } from "./words.mjs";
 
-const asked = words({ batch: 1000, workers: 4, pool: 10 });
+const asked = words({ batch: 1000, workers: 4, pool: 10, poll: 500 });
 const { PGHOST: host, PGPORT: port, PGUSER: user, PGDATABASE: database } = process.env;
 const boss = new PgBoss({
   host,
@@ -25,13 +25,13 @@ if (asked.fill) {
   }
   await boss.stop({ graceful: false });
 } else {
-  const { batch, workers } = asked.drain;
+  const { batch, workers, poll } = asked.drain;
   let handled = 0;
   const options = {
     batchSize: batch,
     localConcurrency: workers,
     burstWhenBatchFull: true,
-    pollingIntervalSeconds: 0.5,
+    pollingIntervalSeconds: poll / 1000,
   };
   endOnTerm(() => boss.stop({ graceful: true, timeout: 5_000 }), () => handled);
   await boss.work("noop", options, async (jobs) => {

@@ -51,7 +51,8 @@ async def drain(settings: dict[str, int]) -> None:
             manager.shutdown.set()
 
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop)
-    await asyncio.gather(*(manager.run(batch_size=settings["batch"]) for manager in managers))
+    batch, tasks = settings["batch"], settings["tasks"] or None
+    await asyncio.gather(*(manager.run(batch_size=batch, max_concurrent_tasks=tasks) for manager in managers))
     for connection in opened:
         await connection.close()
     print(f"handled {handled}", flush=True)
@@ -62,7 +63,7 @@ def main(words: list[str]) -> None:
         case ["fill", jobs]:
             uvloop.run(fill(int(jobs)))
         case ["drain", *rest]:
-            settings = {"batch": 500, "managers": 1, "pool": 5}
+            settings = {"batch": 500, "managers": 1, "pool": 5, "tasks": 0}
             for word in rest:
                 key, _, value = word.partition("=")
                 if key not in settings:

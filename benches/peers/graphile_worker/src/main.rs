@@ -77,16 +77,21 @@ async fn drain(words: &[String]) -> Outcome {
         *set.get_mut(key).ok_or_else(|| format!("{key}: no such setting"))? = value.parse()?;
     }
     let handled = Handled::default();
-    let worker = options()
+    let mut options = options()
         .max_pg_conn(u32::try_from(set["pool"])?)
         .concurrency(set["concurrency"])
         .poll_interval(Duration::from_millis(set["poll"] as u64))
-        .complete_job_batch_delay(Duration::from_millis(set["delay"] as u64))
-        .fail_job_batch_delay(Duration::from_millis(set["delay"] as u64))
-        .local_queue(LocalQueueConfig::default().with_size(set["size"]).with_queue_count(set["queues"]))
-        .add_extension(handled.clone())
-        .init()
-        .await?;
+        .add_extension(handled.clone());
+    // Both are off by default.
+    if set["delay"] > 0 {
+        let delay = Duration::from_millis(set["delay"] as u64);
+        options = options.complete_job_batch_delay(delay).fail_job_batch_delay(delay);
+    }
+    if set["size"] > 0 {
+        options = options
+            .local_queue(LocalQueueConfig::default().with_size(set["size"]).with_queue_count(set["queues"]));
+    }
+    let worker = options.init().await?;
     worker.run().await?;
     println!("handled {}", handled.0.load(Ordering::Relaxed));
     Ok(())
