@@ -26,7 +26,7 @@ class Server:
             os.chown(self.folder, self.as_user["user"], self.as_user["group"])
         self.process = None
         try:
-            self.quietly("initdb", "-D", self.data, "-U", SUPERUSER, "-A", "trust", "-E", "UTF8", "--no-locale")
+            self.create_data()
             lines = [f"{key} = '{value}'" for key, value in settings.items()]
             lines += ["listen_addresses = ''", f"unix_socket_directories = '{self.folder}'"]
             with open(self.data / "postgresql.auto.conf", "a", encoding="utf-8") as file:
@@ -40,6 +40,9 @@ class Server:
     def environment(self) -> dict[str, str]:
         """How a client finds it; the database's name is still to come."""
         return {"PGHOST": str(self.folder), "PGPORT": "5432", "PGUSER": SUPERUSER}
+
+    def create_data(self) -> None:
+        self.quietly("initdb", "-D", self.data, "-U", SUPERUSER, "-A", "trust", "-E", "UTF8", "--no-locale")
 
     def start(self) -> None:
         with open(self.log, "ab") as log:

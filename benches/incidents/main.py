@@ -1,0 +1,93 @@
+"""Runs the chosen scenarios side by side, and prints the scorecard."""
+
+import os
+import signal
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from importlib import import_module
+from pathlib import Path
+
+from install import build_pgwake, install_library
+from judge import Run
+from libraries import LIBRARIES, Library
+from options import Options, parse_options
+from play import play
+from processes import BrokenRun
+from report import Scorecard, describe_grade, describe_run, describe_truth
+from scenario import SCENARIOS, Scenario
+from servers import SETTINGS, Template
+from stage import interrupted
+
+SCENARIO_MODULES = ("healthy_workloads", "job_faults", "worker_faults", "database_faults")
+#: Seconds between the starts of two runs. Starting costs more processor time than running.
+START_GAP = 1.2
+
+
+def choose_scenarios(patterns: list[str]) -> list[Scenario]:
+    for module in SCENARIO_MODULES:
+        import_module(module)
+    for pattern in patterns:
+        if not any(scenario.matches(pattern) for scenario in SCENARIOS):
+            sys.exit(f"run.sh: --only {pattern} matches nothing; --list shows the scenarios")
+    return [scenario for scenario in SCENARIOS if not patterns or any(map(scenario.matches, patterns))]
+
+
+def play_all(scenarios: list[Scenario], pgwake: Path, options: Options) -> list[Run]:
+    templates: dict[Library, Template] = {}
+    start_lock = threading.Lock()
+
+    def play_one(scenario: Scenario) -> Run:
+        with start_lock:
+            if interrupted.wait(START_GAP):
+                return Run(scenario, error="interrupted")
+        run = play(scenario, templates[scenario.library], pgwake, options)
+        if not interrupted.is_set():
+            sys.stderr.write(f"{scenario.title}: {describe_grade(run)} (load {os.getloadavg()[0]:.1f})\n")
+        return run
+
+    with ExitStack() as cleanup:
+        for library in LIBRARIES:
+            if any(scenario.library is library for scenario in scenarios):
+                if library.driver:
+                    install_library(library.name)
+                templates[library] = Template(SETTINGS)
+                cleanup.callback(templates[library].stop)
+                templates[library].install(library, pgwake)
+        pool = cleanup.enter_context(ThreadPoolExecutor(options.jobs))
+        # After Ctrl-C or an error, this ends the runs before the pool waits for them.
+        cleanup.callback(interrupted.set)
+        return list(pool.map(play_one, scenarios))
+
+
+def main() -> int:
+    options = parse_options()
+    scenarios = choose_scenarios(options.only)
+    if options.list_runs:
+        for scenario in scenarios:
+            print(scenario.title, *describe_truth(scenario), sep="\n")
+        return 0
+    pgwake = (options.pgwake or build_pgwake()).resolve()
+    started = time.monotonic()
+    runs = play_all(scenarios, pgwake, options)
+    for run in runs:
+        if options.markdown != "-" and not (run.is_in_time and run.check_agrees):
+            print(describe_run(run))
+    scorecard = Scorecard(runs)
+    print(scorecard.markdown(), end="")
+    if options.markdown and options.markdown != "-":
+        Path(options.markdown).write_text(scorecard.markdown())
+    print(f"took {time.monotonic() - started:.0f} s", file=sys.stderr)
+    return 0 if scorecard.meets_goals else 1
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except BrokenRun as error:
+        sys.exit(f"run.sh: {error}")
+    except KeyboardInterrupt:
+        sys.exit(130)

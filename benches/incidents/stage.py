@@ -1,0 +1,166 @@
+"""What a scenario can do: run workers, add jobs, open sessions, and mark the start of its fault."""
+
+import itertools
+import threading
+import time
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from libraries import Library
+from processes import APPLICATION, BrokenRun, Process, Processes
+from server import SUPERUSER
+from watcher import Watcher
+from workload import USUAL_JOBS, Job, Worker
+
+WARM_UP = 15
+#: More due jobs than this after a warm-up mean that the workers don't keep up.
+MOST_WAITING = 15
+ORDINARY_WORKER = Worker()
+#: Set by Ctrl-C, to end all runs.
+interrupted = threading.Event()
+
+
+class Stage:
+    def __init__(self, library: Library, processes: Processes, recording: Path | None) -> None:
+        self.library = library
+        self.processes = processes
+        self.recording = recording
+        self.sql = processes.sql
+        self.workers: list[Process] = []
+        self.watcher: Watcher | None = None
+        self.fault_at: float | None = None
+        #: Text that the right answer must contain, such as the pid that holds a lock.
+        self.culprit = ""
+        #: Jobs that arrive evenly spread over each second. Assign to it to change the traffic.
+        self.traffic: Sequence[Job] = ()
+        self.producer_lock = threading.Lock()
+        self.ended = threading.Event()
+        self.threads: list[threading.Thread] = []
+        self.producer = processes.start("producer", library.producer_command())
+
+    def wait(self, seconds: float) -> None:
+        if interrupted.wait(seconds):
+            raise BrokenRun("interrupted")
+
+    def wait_until(self, what: str, is_true: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + 60
+        while not is_true():
+            if time.monotonic() > deadline:
+                raise BrokenRun(f"waited in vain until {what}")
+            self.wait(0.2)
+
+    def every(self, seconds: float, action: Callable[[], None]) -> None:
+        """Repeats an action in the background, starting now."""
+
+        def repeat() -> None:
+            started = time.monotonic()
+            for turn in itertools.count(1):
+                try:
+                    action()
+                except BrokenRun:
+                    return  # The producer has ended, which `ensure_producer_lives` reports.
+                if self.ended.wait(started + turn * seconds - time.monotonic()):
+                    return
+
+        self.threads.append(threading.Thread(target=repeat))
+        self.threads[-1].start()
+
+    def add(self, job: Job, count: int = 1) -> None:
+        with self.producer_lock:
+            for _ in range(count):
+                self.producer.send(self.library.producer_line(job))
+
+    def add_traffic(self) -> None:
+        jobs = self.traffic
+        for index, job in enumerate(jobs):
+            self.ended.wait(1 / len(jobs) if index else 0)
+            self.add(job)
+
+    def ensure_started(self, process: Process) -> None:
+        self.wait_until(
+            f"{process.log.stem} has started",
+            lambda: not process.is_alive or self.library.has_started(process.output),
+        )
+        if not process.is_alive:
+            raise process.failure("didn't start")
+
+    def launch_worker(self, worker: Worker) -> Process:
+        self.workers.append(self.processes.start("worker", self.library.worker_command(worker)))
+        return self.workers[-1]
+
+    def start_worker(self, worker: Worker = ORDINARY_WORKER) -> Process:
+        process = self.launch_worker(worker)
+        self.ensure_started(process)
+        return process
+
+    def count_workers(self) -> int:
+        return sum(worker.is_alive for worker in self.workers)
+
+    def supervise(self, worker: Worker, seconds: float) -> None:
+        """Looks at this interval, and starts a worker if there's none, as systemd or Kubernetes would."""
+
+        def restart() -> None:
+            if not self.count_workers():
+                self.launch_worker(worker)
+
+        self.every(seconds, restart)
+
+    def begin(self, worker: Worker = ORDINARY_WORKER, traffic: Sequence[Job] = USUAL_JOBS) -> Process:
+        """Starts the first worker and the traffic."""
+        process = self.start_worker(worker)
+        self.ensure_started(self.producer)
+        self.traffic = traffic
+        self.every(1, self.add_traffic)
+        return process
+
+    def watch(self, seconds: float, role: str = SUPERUSER) -> None:
+        """Starts pgwake and lets it watch. From here on, every headline is judged."""
+        watcher = self.watcher = Watcher(self.processes, self.library, role, self.count_workers)
+        if self.recording:
+            watcher.record(self.recording)
+        self.wait_until("pgwake prints", lambda: bool(watcher.timeline) or not watcher.status.is_alive)
+        if not watcher.timeline:
+            raise watcher.status.failure("has ended")
+        self.wait(seconds)
+
+    def warm_up(self, worker: Worker = ORDINARY_WORKER, traffic: Sequence[Job] = USUAL_JOBS) -> Process:
+        """Shows pgwake how this queue normally behaves."""
+        process = self.begin(worker, traffic)
+        self.watch(WARM_UP)
+        self.ensure_workers_keep_up(MOST_WAITING)
+        return process
+
+    def begin_fault(self) -> None:
+        self.fault_at = time.monotonic()
+
+    def open_session(self, statements: str) -> str:
+        """Runs statements in a session that then stays open, and returns its pid."""
+        session = self.processes.start("session", ["psql", "--set=ON_ERROR_STOP=1"], APPLICATION)
+        session.send(f"select pg_backend_pid(); {statements};\n\\echo done")
+        self.wait_until("a session is ready", lambda: "done\n" in session.output or not session.is_alive)
+        if not session.is_alive:
+            raise session.failure("failed")
+        return session.output.split()[0]
+
+    def count_jobs(self, condition: str) -> int:
+        return int(self.sql(f"select count(*) from {self.library.table} where {condition}"))
+
+    def ensure_producer_lives(self) -> None:
+        if not self.producer.is_alive:
+            raise self.producer.failure("has ended")
+
+    def ensure_workers_keep_up(self, most_waiting: int) -> None:
+        self.ensure_producer_lives()
+        if not self.count_workers():
+            raise self.workers[-1].failure("has ended")
+        is_due = f"coalesce({self.library.due}, now()) <= now()"
+        waiting = self.count_jobs(f"{self.library.waiting} and {is_due}")
+        if waiting > most_waiting:
+            raise BrokenRun(f"{waiting} jobs wait in a workload that should be healthy")
+
+    def end(self) -> None:
+        self.ended.set()
+        # A thread may be writing to a producer that a lock holds up.
+        self.producer.kill()
+        for thread in self.threads:
+            thread.join()

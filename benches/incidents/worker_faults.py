@@ -1,0 +1,138 @@
+"""Faults in the workers: they're gone, frozen, too few, or serve the wrong jobs."""
+
+from libraries import GRAPHILE, PG_BOSS, PGWAKE, PROCRASTINATE, Library
+from scenario import Truth, fault
+from stage import Stage
+from symptoms import (
+    HEARTBEAT,
+    JOBS_WAIT,
+    NOTHING_STARTS_FOR_5S,
+    RUNS_10S,
+    STALE_LEASE,
+    STANDSTILL,
+    WAITS_10S,
+)
+from workload import HANGING_JOB, USUAL_JOBS, Job, Worker
+
+
+@fault(Truth(("no-worker",), STANDSTILL, 5, NOTHING_STARTS_FOR_5S))
+def worker_stopped(stage: Stage) -> None:
+    """The only worker stops gracefully, and nobody starts another."""
+    worker = stage.warm_up()
+    stage.begin_fault()
+    worker.stop()
+
+
+def killed_truth(library: Library) -> Truth:
+    symptoms = ("worker-gone", *STALE_LEASE, *STANDSTILL)
+    if library.dead_after:
+        return Truth(("no-worker",), symptoms, library.dead_after, HEARTBEAT)
+    return Truth(("no-worker",), symptoms, 5, f"its sessions are gone; {NOTHING_STARTS_FOR_5S}")
+
+
+@fault(killed_truth)
+def worker_killed(stage: Stage) -> None:
+    """The only worker is killed, and nobody starts another."""
+    worker = stage.warm_up()
+    stage.begin_fault()
+    worker.kill()
+
+
+def frozen_truth(library: Library) -> Truth:
+    # From the database, a frozen worker looks dead or stuck. Either answer sends people to the worker.
+    causes = ("no-worker", "worker-stuck", "worker-gone", "listener-not-reading")
+    if library.dead_after:
+        return Truth(causes, (*STALE_LEASE, *STANDSTILL), library.dead_after, HEARTBEAT)
+    return Truth(causes, (*STALE_LEASE, *STANDSTILL), 10, WAITS_10S)
+
+
+@fault(frozen_truth)
+def worker_frozen(stage: Stage) -> None:
+    """The only worker gets SIGSTOP. Its sessions stay open."""
+    worker = stage.warm_up()
+    stage.begin_fault()
+    worker.freeze()
+
+
+def orphans_truth(library: Library) -> Truth:
+    if library.dead_after:
+        return Truth(("worker-gone",), ("leases-expired", "job-runs-long"), library.dead_after, HEARTBEAT)
+    # Without heartbeats, nothing proves the death. The age of the locks is all that can be said.
+    return Truth(("worker-gone", "job-runs-long"), (), 10, RUNS_10S)
+
+
+def replace_busy_worker(stage: Stage, worker: Worker) -> None:
+    old = stage.warm_up(worker)
+    stage.add(HANGING_JOB, 2)
+    stage.wait(2)
+    stage.begin_fault()
+    old.kill()
+    stage.start_worker(worker)
+
+
+# PgQueuer's next worker takes such jobs as soon as their heartbeat is overdue, so it has no orphans.
+@fault(orphans_truth, (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE))
+def orphans(stage: Stage) -> None:
+    """A worker is killed while it runs two jobs. Its successor does all the others."""
+    replace_busy_worker(stage, Worker())
+
+
+@fault(
+    Truth(("worker-gone",), ("job-runs-long",), 5, "the successor's first heartbeat has its start time"),
+    (PGWAKE,),
+)
+def orphans_under_same_name(stage: Stage) -> None:
+    """A worker is killed while it runs two jobs, and restarts under the same name."""
+    replace_busy_worker(stage, Worker(name="mailer-1"))
+
+
+@fault(Truth(("type-waits",), ("worker-stuck", *STANDSTILL), 10, WAITS_10S))
+def worker_serves_other_queue(stage: Stage) -> None:
+    """After a deploy, the only worker lives, but serves a queue that has no jobs."""
+    old = stage.warm_up()
+    stage.start_worker(Worker(kinds=("report",), names_kinds=True))
+    stage.begin_fault()
+    old.stop()
+
+
+@fault(Truth(("type-waits", "never-claimed"), JOBS_WAIT, 10, WAITS_10S))
+def one_type_unserved(stage: Stage) -> None:
+    """Jobs of a new type arrive, and the worker doesn't take them. The others get done."""
+    stage.warm_up(Worker(names_kinds=True))
+    stage.begin_fault()
+    stage.culprit = "report"
+    stage.traffic = [*USUAL_JOBS, Job("report")]
+
+
+@fault(
+    Truth(
+        ("no-worker", "scheduled-overdue"),
+        STANDSTILL,
+        15,
+        "the jobs are due after 5 s; 10 s later they have waited twice the longest poll interval",
+    )
+)
+def scheduled_jobs_overdue(stage: Stage) -> None:
+    """The worker stops while nothing is due. Then scheduled jobs become due, and nothing moves them."""
+    worker = stage.warm_up()
+    stage.traffic = []
+    stage.wait(3)
+    stage.begin_fault()
+    stage.add(Job(delay=5), 20)
+    worker.stop()
+
+
+@fault(
+    Truth(
+        ("falling-behind",),
+        ("oldest-ready",),
+        15,
+        "the backlog has grown for 15 s without a break, and jobs wait ten times as long as before",
+    )
+)
+def falling_behind(stage: Stage) -> None:
+    """The worker can finish two jobs a second. The traffic rises from one to six."""
+    job = Job(ms=900)
+    stage.warm_up(Worker(concurrency=2), [job])
+    stage.begin_fault()
+    stage.traffic = [job] * 6
