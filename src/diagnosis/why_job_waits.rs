@@ -110,15 +110,14 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
 fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
     if let Some(pause) = facts.pauses().iter().find(|pause| pause.covers(&job.row.job_type)) {
         let what = if pause.job_type.is_empty() || pause.is_queue { "its queue" } else { "its type" };
-        let lasted = (facts.sample.taken_at - pause.since).as_seconds_f64();
-        let since = pause.since.format("%Y-%m-%d %H:%M:%SZ");
-        let (lasted, by) = (age(lasted), pause.by_whom());
-        return because(
-            "paused",
-            format!(
-                "{what} has been paused since {since} ({lasted}){by}; z on the Jobs screen resumes it, as does pgwake job resume with its type or --all"
-            ),
-        );
+        let since = pause.lasted(facts.sample.taken_at).map_or_else(String::new, |lasted| {
+            format!(" since {} ({})", pause.since.format("%Y-%m-%d %H:%M:%SZ"), age(lasted))
+        });
+        let resume = match pause.is_read_only {
+            true => "resume it in the library",
+            false => "z on the Jobs screen resumes it, as does pgwake job resume with its type or --all",
+        };
+        return because("paused", format!("{what} has been paused{since}{}; {resume}", pause.by_whom()));
     }
     if let Some(why) = is_claimed_by_none(&job.row.job_type, facts) {
         return why;

@@ -80,16 +80,25 @@ impl Cost {
 }
 
 /// A type that a person has paused, so that workers claim none of its jobs.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Pause {
     /// Empty: the whole queue.
     pub job_type: String,
     /// Whether `job_type` names a queue, in a table that holds several.
     #[serde(default)]
     pub is_queue: bool,
+    /// Whether `job_type` names a type in each of the table's queues.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_every_queue: bool,
     pub since: DateTime<Utc>,
+    /// Whether the library doesn't record when the pause began. `since` is then the time of the reading.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub began_earlier: bool,
     /// User and host.
     pub by: String,
+    /// Whether only the library can end this pause.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_read_only: bool,
 }
 
 impl Pause {
@@ -98,8 +107,17 @@ impl Pause {
         if self.by.is_empty() { String::new() } else { format!(", by {}", self.by) }
     }
 
+    /// Seconds since the pause began, if that's known.
+    pub(crate) fn lasted(&self, now: DateTime<Utc>) -> Option<f64> {
+        (!self.began_earlier).then(|| (now - self.since).as_seconds_f64())
+    }
+
     /// Whether this pause applies to `job_type`, which is `queue/type` if the table holds several queues.
     pub fn covers(&self, job_type: &str) -> bool {
+        if self.in_every_queue {
+            let queue = job_type.strip_suffix(&self.job_type);
+            return queue.is_some_and(|queue| queue.is_empty() || queue.ends_with('/'));
+        }
         let rest = job_type.strip_prefix(&self.job_type);
         self.job_type.is_empty()
             || rest.is_some_and(|rest| rest.is_empty() || self.is_queue && rest.starts_with('/'))

@@ -1,13 +1,17 @@
 //! Pauses and resumes a job type or a whole queue.
 
+use chrono::{DateTime, Utc};
+
 use super::{Operator, operator_name};
-use crate::model::{JobState, Operation, Pause, Preview, TypeCount};
+use crate::model::{JobState, Operation, Pause, Preview};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::{Queue, QueueError};
-use crate::text::{ago, clean, counted};
+use crate::text::{age, ago, clean, counted};
 
 /// Cap on the count of ready jobs in the preview for resuming.
-const MOST_COUNTED: i64 = 10_000;
+const MOST_COUNTED: i64 = 100_000;
+/// Jobs that have waited for this many seconds are worth a warning when they're resumed.
+const LONG_WAIT_S: f64 = 60.0;
 
 impl Operator {
     pub(super) async fn preview_pause(
@@ -21,12 +25,18 @@ impl Operator {
             let why = "can't do that here: only queues in the schema pgwake can be paused, after pgwake migrate, and those of some libraries";
             return Err(Error::NotApplicable(why.to_owned()).into());
         };
+        if let Some(why) = queue.pause_refusal(on) {
+            return Err(Error::NotApplicable(why).into());
+        }
         let names_queues = queue.pauses_named_queues();
         session.ensure_trusted(Used::Written(table)).await?;
-        let waiting = if on { String::new() } else { count_waiting(session, queue, job_type).await? };
         let (pauses, now) = (queue.pauses(session).await?, crate::queue::server_now(session).await?);
+        let ending = pauses_named(&pauses, job_type);
         let target = match job_type {
             "" => format!("all jobs of queue {}", clean(name)),
+            job_type if ending.iter().any(|pause| pause.in_every_queue) => {
+                format!("jobs of type {}", clean(job_type))
+            }
             queue if names_queues => format!("jobs of queue {}", clean(queue)),
             job_type => format!("jobs of type {} in queue {}", clean(job_type), clean(name)),
         };
@@ -46,12 +56,13 @@ impl Operator {
             }
             (false, None) => Some("not paused".to_owned()),
             (false, Some(pause)) => {
-                let since = ago((now - pause.since).as_seconds_f64());
+                let since = pause.lasted(now).map_or_else(|| "at an unknown time".to_owned(), ago);
                 preview.facts.push(("paused".to_owned(), format!("{since}{}", pause.by_whom())));
-                preview.facts.push((
-                    "waiting".to_owned(),
-                    format!("{waiting}. The oldest run first, so other types may wait meanwhile."),
-                ));
+                let waiting = Waiting::count(session, queue, &ending).await;
+                let jobs = waiting.as_ref().map_or_else(|| "not counted".to_owned(), Waiting::jobs_text);
+                preview.facts.push(("waiting".to_owned(), jobs));
+                let old_jobs = waiting.and_then(|waiting| waiting.old_jobs(&ending, now));
+                preview.warnings.extend(old_jobs.map(|text| format!("{text}.")));
                 None
             }
             (true, None) => None,
@@ -67,11 +78,15 @@ impl Operator {
     ) -> Result<(bool, String), QueueError> {
         let (session, queue) = self.open_queue(name).await?;
         let by = on.then(operator_name);
+        let old_jobs = if on { None } else { find_old_jobs(session, queue, job_type).await };
         let changed = queue.set_paused(session, job_type, by.as_deref()).await?;
         let what = if job_type.is_empty() { "all jobs".to_owned() } else { clean(job_type) };
         let text = match (changed, on) {
             (true, true) => format!("{what} paused"),
-            (true, false) => format!("{what} resumed"),
+            (true, false) => match old_jobs {
+                Some(old_jobs) => format!("{what} resumed; {old_jobs}"),
+                None => format!("{what} resumed"),
+            },
             (false, _) => {
                 "nothing was changed: the queue doesn't exist, or its pause has changed meanwhile"
                     .to_owned()
@@ -81,12 +96,50 @@ impl Operator {
     }
 }
 
-/// Counts ready jobs, as in `935 jobs`. `paused` is a job type, a library's named queue, or empty for all jobs.
-async fn count_waiting(session: &Session, queue: &Queue, paused: &str) -> Result<String, Error> {
-    let looked = queue.by_type(session, JobState::Ready, MOST_COUNTED).await?;
-    let is_paused = |t: &&TypeCount| {
-        paused.is_empty() || t.job_type == clean(paused) || t.named_queue == Some(clean(paused))
-    };
-    let jobs = looked.types.iter().filter(is_paused).map(|t| t.jobs).sum();
-    Ok(format!("{}{}", if looked.more { "≥" } else { "" }, counted(jobs, "job")))
+/// The pauses that a resume of `name` ends. An empty name ends all.
+fn pauses_named<'a>(pauses: &'a [Pause], name: &str) -> Vec<&'a Pause> {
+    pauses.iter().filter(|pause| name.is_empty() || pause.job_type == clean(name)).collect()
+}
+
+/// Says how many old jobs a resume of `name` lets go first.
+async fn find_old_jobs(session: &Session, queue: &Queue, name: &str) -> Option<String> {
+    let pauses = queue.pauses(session).await.ok()?;
+    let (ending, now) = (pauses_named(&pauses, name), crate::queue::server_now(session).await.ok()?);
+    Waiting::count(session, queue, &ending).await?.old_jobs(&ending, now)
+}
+
+/// The ready jobs that some pauses hold back.
+struct Waiting {
+    jobs: u64,
+    more: bool,
+    oldest_s: f64,
+}
+
+impl Waiting {
+    /// `None` if the jobs can't be counted, which mustn't keep anybody from resuming them.
+    async fn count(session: &Session, queue: &Queue, pauses: &[&Pause]) -> Option<Self> {
+        let mut ready = queue.by_type(session, JobState::Ready, MOST_COUNTED).await.ok()?;
+        let is_cut = ready.types.iter().map(|t| t.jobs).sum::<u64>() < ready.seen;
+        ready.types.retain(|t| pauses.iter().any(|pause| pause.covers(&t.job_type)));
+        Some(Self {
+            jobs: ready.types.iter().map(|t| t.jobs).sum(),
+            more: ready.more || is_cut,
+            oldest_s: ready.types.iter().filter_map(|t| t.edge).fold(0.0, f64::max),
+        })
+    }
+
+    /// `935 jobs`, or `≥935 jobs`.
+    fn jobs_text(&self) -> String {
+        format!("{}{}", if self.more { "≥" } else { "" }, counted(self.jobs, "job"))
+    }
+
+    /// `None` if no job is old. A short pause of the whole queue changes nothing about the order, either.
+    fn old_jobs(&self, pauses: &[&Pause], now: DateTime<Utc>) -> Option<String> {
+        let is_short = |pause: &&Pause| pause.lasted(now).is_some_and(|lasted| lasted < LONG_WAIT_S);
+        let keeps_order =
+            pauses.iter().all(is_short) && pauses.iter().any(|pause| pause.job_type.is_empty());
+        (self.oldest_s >= LONG_WAIT_S && !keeps_order).then(|| {
+            format!("{}, up to {} old, will go before newer ones", self.jobs_text(), age(self.oldest_s))
+        })
+    }
 }

@@ -3,6 +3,7 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::missing_indexes::Part;
 use super::profile::{PausesSql, Profile};
 use super::{Queue, used_params};
 use crate::model::Pause;
@@ -46,10 +47,12 @@ pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<
             resume: format!(
                 "delete from pgwake.pauses where queue = {queue} and $1 in ('', job_type) returning 1"
             ),
+            ..PausesSql::default()
         },
     };
-    let there = "select coalesce(has_table_privilege(to_regclass($1), 'select'), false)";
-    let may_read = session.query_one(there, &[(&sql.table, Type::TEXT)]).await.ok()?;
+    let fits = sql.only_if.as_deref().unwrap_or("true");
+    let there = format!("select (has_table_privilege(to_regclass($1), 'select') and ({fits})) is true");
+    let may_read = session.query_one(&there, &[(&sql.table, Type::TEXT)]).await.ok()?;
     let is_trusted = session.ensure_trusted(Used::Read(&sql.table)).await.is_ok();
     (may_read.get(0) && is_trusted).then_some(sql)
 }
@@ -65,9 +68,19 @@ impl Queue {
     }
 
     pub async fn pauses(&self, session: &Session) -> Result<Vec<Pause>, Error> {
-        let is_queue = self.pauses_named_queues();
+        let has_queues = self.inner.library.job.queue.is_some();
+        let is_read_only = self.pause_refusal(false).is_some();
         let pause = |r: &Row| {
-            Ok(Pause { job_type: clean(r.field(0)?), is_queue, since: r.field(1)?, by: clean(r.field(2)?) })
+            let is_kind: bool = r.field(4)?;
+            Ok(Pause {
+                job_type: clean(r.field(0)?),
+                is_queue: has_queues && !is_kind,
+                in_every_queue: has_queues && is_kind,
+                since: r.field(1)?,
+                began_earlier: r.field(2)?,
+                by: clean(r.field(3)?),
+                is_read_only,
+            })
         };
         self.read_pauses(session).await?.iter().map(pause).collect()
     }
@@ -85,8 +98,25 @@ impl Queue {
     }
 
     async fn read_pauses(&self, session: &Session) -> Result<Vec<Row>, Error> {
-        let sql = format!("{} order by 1 limit 1000", self.pauses_sql()?.list);
-        session.query(&sql, &[]).await
+        let pauses = self.pauses_sql()?;
+        let select = |list: &str, is_kind: bool| {
+            format!(
+                "select p.name::text, coalesce(p.since::timestamptz, now()), p.since is null, \
+                 coalesce(p.who::text, ''), {is_kind} from ({list}) p(name, since, who) where p.name is not null"
+            )
+        };
+        let mut all = vec![select(&pauses.list, false)];
+        all.extend(pauses.kinds.as_deref().map(|kinds| select(kinds, true)));
+        session.query(&format!("{} order by 1 limit 1000", all.join(" union all ")), &[]).await
+    }
+
+    /// Why pgwake doesn't pause (`on`) or resume this library's jobs, although it reads its pauses.
+    pub(crate) fn pause_refusal(&self, on: bool) -> Option<String> {
+        let sql = self.inner.pauses.as_ref()?;
+        let (word, statement) = if on { ("pause", &sql.pause) } else { ("resume", &sql.resume) };
+        let library = self.profile().library_name().filter(|_| statement.is_empty())?;
+        let why = sql.refuse.as_deref().unwrap_or("its profile only reads pauses; do it in the library");
+        Some(format!("cannot {word} jobs of {library}: {}", clean(why)))
     }
 
     /// Pauses a type, or resumes it if `by` is `None`. An empty type means all types. Returns whether anything changed.
@@ -96,6 +126,9 @@ impl Queue {
         job_type: &str,
         by: Option<&str>,
     ) -> Result<bool, Error> {
+        if let Some(why) = self.pause_refusal(by.is_some()) {
+            return Err(Error::NotApplicable(why));
+        }
         let sql = self.pauses_sql()?;
         let sql = if by.is_some() { &sql.pause } else { &sql.resume };
         let params: [Param<'_>; 2] = [(&job_type, Type::TEXT), (&by, Type::TEXT)];
@@ -107,8 +140,9 @@ impl Queue {
         let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
         let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
         let (jobs, oldest, more): (i64, Option<f64>, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
-        // A library's jobs are read oldest first, so any job that isn't paused is the right one. Ours are read type by type.
-        let is_cut = more && (oldest.is_none() || !self.pauses_named_queues());
+        // If jobs are read oldest first, any job that isn't paused is the right one. Ours are read type by type.
+        let is_oldest_first = self.pauses_named_queues() && !self.inner.missing.has(Part::ReadyOrder);
+        let is_cut = more && (oldest.is_none() || !is_oldest_first);
         Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest, is_cut })
     }
 }

@@ -49,7 +49,7 @@ fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, 
 /// screen is prefixed with that screen's key: `5 K end session`.
 pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
     let found = find(ui.app.diagnosis(ui.now).name);
-    let resume: &[Action] = match ui.app.selected_pause() {
+    let resume: &[Action] = match ui.app.selected_pause().filter(|pause| !pause.is_read_only) {
         None => &[],
         Some(_) if ui.app.offers(Scope::Types) => &[Action::Pause],
         Some(_) => &[Action::Show(Screen::Jobs), Action::Pause],

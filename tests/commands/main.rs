@@ -18,6 +18,7 @@ mod doctor_fixes;
 mod doctor_queues;
 mod failures;
 mod job;
+mod library_pauses;
 mod pauses;
 mod profile;
 mod roles;

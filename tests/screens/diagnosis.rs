@@ -395,8 +395,7 @@ fn a_worker_for_one_type_is_not_blamed_for_the_jobs_of_another() {
 fn expired_leases_of_paused_jobs_raise_no_alert() {
     let with = |paused: &str| {
         after(|t, s| {
-            let pause =
-                Pause { job_type: paused.into(), is_queue: false, since: s.taken_at, by: String::new() };
+            let pause = Pause { job_type: paused.into(), since: s.taken_at, ..Pause::default() };
             s.pauses = Reading::exact(vec![pause], s.taken_at);
             hold(s, vec![lease(t, 3, "dead", 600, -120)], &[("dead", Some(600), None)]);
         })

@@ -53,8 +53,12 @@ fn z_pauses_the_selected_type_and_resumes_a_paused_one() {
     assert_eq!(keys(&mut app, "z"), ask(true));
     press(&mut app, Key::Esc);
     let mut s = flowing(END, 3.0, 3.0, 1);
-    let pause =
-        Pause { job_type: "mail.send".into(), is_queue: false, since: s.taken_at, by: "ops@db-1".into() };
+    let pause = Pause {
+        job_type: "mail.send".into(),
+        since: s.taken_at,
+        by: "ops@db-1".into(),
+        ..Pause::default()
+    };
     s.pauses = Reading::exact(vec![pause], s.taken_at);
     send(&mut app, END as f64 + 0.2, Event::Sample(Box::new(s)));
     let found = app.diagnosis(end());

@@ -166,16 +166,25 @@ pub struct LeaseSql {
     pub order: Option<String>,
 }
 
-/// SQL for queues that a person has paused. `$1` is the name of a queue.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// SQL for queues that a person has paused. In a profile without `job.queue`, the kind is the queue.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PausesSql {
     pub table: String,
-    /// Selects each paused queue's name, when it was paused, and by whom (may be empty).
+    /// A condition on the catalog. Where it's false, the queue has no pauses.
+    pub only_if: Option<String>,
+    /// Selects each paused queue's name, when it was paused (may be null), and by whom (may be empty).
     pub list: String,
-    /// Both `pause` and `resume` return a row if they changed anything.
+    /// Selects the kinds that are paused in every queue, with the same columns as `list`.
+    pub kinds: Option<String>,
+    /// Pauses the queue `$1` in the name of `$2`, and returns a row if that changed anything. Empty: not offered.
+    #[serde(default)]
     pub pause: String,
+    /// Resumes the queue or kind `$1`, and returns a row if that changed anything. Empty: not offered.
+    #[serde(default)]
     pub resume: String,
+    /// Why `pause` or `resume` isn't offered, and what to do instead.
+    pub refuse: Option<String>,
 }
 
 impl Library {

@@ -476,22 +476,33 @@ impl LibraryBuilder<'_> {
         format!("{} limit 1", firsts.collect::<Vec<_>>().join("\nunion all\n"))
     }
 
-    /// $1 limit of rows to read. Counts ready jobs of queues that aren't paused, and finds the age of the oldest. The last column
+    /// $1 limit of rows to read. Counts ready jobs that aren't paused, and finds the age of the oldest. The last column
     /// says whether there are more ready jobs than were read.
     fn claimable(&self, missing: &MissingFigures) -> String {
         let Some(pauses) = self.l.pauses.as_ref().filter(|_| !missing.lacks_state(JobState::Ready)) else {
             return String::new();
         };
+        let is_in = |name: String, list: &str| {
+            format!("{name} = any (array(select p.name::text from ({list}) p(name)))")
+        };
+        let queue = if self.l.job.queue.is_some() { self.queue() } else { self.kind_alone() };
+        let mut is_paused = is_in(queue, &pauses.list);
+        if let Some(kinds) = &pauses.kinds {
+            is_paused += &format!(" or {}", is_in(self.kind_alone(), kinds));
+        }
         let rows = self.select_each(JobState::Ready, "\nunion all\n", |source| {
-            let (queue, due, rows) = (self.queue(), self.due(source), self.rows(source));
+            let (due, rows) = (self.due(source), self.rows(source));
             let order = self.order_by(source, JobState::Ready, missing);
-            format!("(select {queue} as queue, {due} as due from {rows}{order} limit $1)")
+            format!(
+                "(select ({is_paused}) is not true as is_open, {due} as due from {rows}{order} limit $1)"
+            )
         });
         format!(
-            "select count(*) filter (where p.name is null), (extract(epoch from {now} - min(r.due) filter (where p.name is null)))::float8, count(*) >= $1\n\
-             from (\n{rows}\n) r left join ({list}) p(name, since, who) on p.name = r.queue",
+            "select count(*) filter (where r.is_open),\n       \
+             extract(epoch from {now} - min(r.due) filter (where r.is_open and isfinite(r.due)))::float8,\n       \
+             count(*) >= $1\n\
+             from (\n{rows}\n) r",
             now = self.l.now(),
-            list = pauses.list,
         )
     }
 

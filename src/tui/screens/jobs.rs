@@ -226,9 +226,11 @@ fn draw_jobs(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     let mut title = vec![ui.piece(format!("{what}{}", shorten_middle(name, 40)), Role::Title)];
     title.extend(filter_title(ui, List::Jobs));
     if let Some(pause) = ui.app.selected_pause() {
-        let since = ago((ui.app.server_now(ui.now) - pause.since).as_seconds_f64());
+        let lasted = pause.lasted(ui.app.server_now(ui.now));
+        let since = lasted.map_or_else(String::new, |lasted| format!(" {}", ago(lasted)));
         let key = ui.app.keys().key_text(Action::Pause);
-        title.push(ui.piece(format!(" · paused {since}{}, {key} resumes", pause.by_whom()), Role::Warn));
+        let resume = if pause.is_read_only { String::new() } else { format!(", {key} resumes") };
+        title.push(ui.piece(format!(" · paused{since}{}{resume}", pause.by_whom()), Role::Warn));
     }
     let mut empty = ("loading …".to_owned(), Role::Dim);
     if let Some((answer, at)) = &view.list {
