@@ -4,7 +4,10 @@
 
 mod channel;
 mod grants;
+mod ids;
+mod partitions;
 mod queue_checks;
+mod retention;
 mod schema;
 mod server;
 mod settings;
@@ -67,7 +70,10 @@ pub async fn run_checks(
         if queue.profile().library.is_none() {
             checks.run("unclaimable jobs", queue_checks::unclaimable_jobs(session, queue)).await;
         }
-        checks.run("vacuum", queue_checks::vacuum(session, queue, worker)).await;
+        checks.run("vacuum", queue_checks::vacuum(session, queue)).await;
+        checks.run("retention", retention::retention(session, queue, worker)).await;
+        checks.run("ids", ids::ids(session, queue)).await;
+        checks.run("partitions", partitions::default_partitions(session, queue)).await;
         if queue.profile().library.is_none() {
             checks.run("workers", queue_checks::workers(session, queue)).await;
             checks.run("leases", queue_checks::leases(session, queue)).await;

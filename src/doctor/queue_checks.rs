@@ -3,7 +3,6 @@
 use tokio_postgres::types::Type;
 
 use super::or_pass;
-use crate::config;
 use crate::model::{Check, VERSION};
 use crate::postgres::{Error, Fields, Session, sqlstate};
 use crate::queue::{self, Queue};
@@ -146,11 +145,7 @@ pub(super) async fn unclaimable_jobs(session: &Session, queue: &Queue) -> Result
     Ok(out)
 }
 
-pub(super) async fn vacuum(
-    session: &Session,
-    queue: &Queue,
-    worker: &config::WorkerSettings,
-) -> Result<Vec<Check>, Error> {
+pub(super) async fn vacuum(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "vacuum";
     let relation = queue.profile().relation();
     let mut out = Vec::new();
@@ -177,12 +172,6 @@ pub(super) async fn vacuum(
         );
     } else if out.is_empty() {
         out.push(Check::pass(CHECK, text));
-    }
-    if worker.keep.is_none() && live > LARGE * 10 && queue.profile().library.is_none() {
-        let text = format!("~{} rows, and finished jobs stay forever: the table only grows", count(live));
-        let advice =
-            "to delete them after a week, set keep = \"7d\" in [worker] or run pgwake work --keep 7d";
-        out.push(Check::warn("retention", text).advice(advice));
     }
     Ok(out)
 }

@@ -19,6 +19,7 @@ mod listing;
 mod lost_claims;
 mod migrate;
 mod missing_indexes;
+mod old_jobs;
 mod open;
 mod pauses;
 mod postponed;

@@ -14,6 +14,7 @@ mod cli;
 mod copied_schemas;
 mod creation_time;
 mod doctor;
+mod doctor_decay;
 mod doctor_fixes;
 mod doctor_queues;
 mod failures;
