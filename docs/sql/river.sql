@@ -34,10 +34,12 @@ order by 2 desc, s.cause
 limit $2;
 
 -- claimable
-select count(*) filter (where p.name is null), (extract(epoch from now() - min(r.due) filter (where p.name is null)))::float8, count(*) >= $1
+select count(*) filter (where r.is_open),
+       extract(epoch from now() - min(r.due) filter (where r.is_open and isfinite(r.due)))::float8,
+       count(*) >= $1
 from (
-(select (t.queue)::text as queue, (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit $1)
-) r left join (select q.name, q.paused_at, '' from "public".river_queue q where q.paused_at is not null) p(name, since, who) on p.name = r.queue;
+(select ((t.queue)::text = any (array(select p.name::text from (select q.name, q.paused_at, '' from "public".river_queue q where q.paused_at is not null) p(name)))) is not true as is_open, (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit $1)
+) r;
 
 -- counts
 select (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'available') limit $1) capped),
