@@ -142,6 +142,9 @@ def idle_sql_client(stage: Stage) -> None:
 @healthy()
 def ordinary_role(stage: Stage) -> None:
     """pgwake's role may read the tables, but can't see the workers' sessions."""
+    if stage.library is GRAPHILE:
+        # The library turns on row security, which would hide every job.
+        stage.sql(f"alter role {READER} bypassrls")
     stage.begin()
     stage.watch(25, READER)
 

@@ -9,7 +9,7 @@ from stage import Stage
 from symptoms import HEARTBEAT, JOBS_WAIT, RUNS_10S, STALE_LEASE, STANDSTILL, WAITS_10S
 from workload import HANGING_JOB, HOUR, USUAL_JOBS, Job, Worker
 
-FAILURES = ("jobs-fail", "failing")
+FAILURES = ("failing",)
 SYNC_JOB = Job("sync", key="crm")
 SYNC_WORKER = Worker(kinds=("mail", "invoice", "sync"))
 
@@ -34,7 +34,7 @@ def one_type_fails(stage: Stage) -> None:
 @fault(
     Truth(
         ("job-repeats",),
-        ("no-worker", "worker-gone", "jobs-fail", *STALE_LEASE, *STANDSTILL),
+        ("no-worker", "worker-gone", *FAILURES, *STALE_LEASE, *STANDSTILL),
         15,
         "two lost runs may be chance; a round takes up to 5 s, so the third has been lost by then",
     ),

@@ -30,7 +30,7 @@ def parse_options() -> Options:
         metavar="WHAT",
         help="a scenario, a library, SCENARIO/LIBRARY, 'healthy' or 'faults'; may contain *; repeatable",
     )
-    add("--jobs", type=int, default=20, metavar="N", help="runs side by side [20]")
+    add("--jobs", type=int, default=24, metavar="N", help="runs side by side [24]")
     add(
         "--patience",
         type=float,

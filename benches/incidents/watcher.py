@@ -14,7 +14,6 @@ from pathlib import Path
 
 from libraries import PGWAKE, Library
 from processes import APPLICATION, Processes
-from server import SUPERUSER
 
 
 @dataclass(frozen=True)
@@ -47,7 +46,7 @@ class Watcher:
         self.processes = processes
         self.role = role
         self.count_workers = count_workers
-        self.options = ["--trust", APPLICATION] if role == SUPERUSER else []
+        self.options = ["--trust", APPLICATION]
         self.options += ["--queue", "jobs"] if library is PGWAKE else []
         self.timeline: list[Headline] = []
         command = ["pgwake", "status", "--json", "--watch", *self.options]

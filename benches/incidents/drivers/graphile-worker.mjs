@@ -36,7 +36,8 @@ await main({
     const options = { logger, taskList, concurrency: worker.concurrency, noHandleSignals: true };
     if (worker.poll) return poll(options, worker.poll);
     const runner = await run({ ...options, crontab: "" });
-    workUntilStopped(() => runner.stop());
+    // stop() doesn't wait until the end of the last job is recorded.
+    workUntilStopped(() => runner.stop().then(() => sleep(1000)));
     await runner.promise;
   },
 });
