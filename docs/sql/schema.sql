@@ -176,13 +176,18 @@ CREATE TABLE pgwake.workers (
     backend integer,
     moments jsonb,
     moments_at timestamp with time zone,
+    last_reconnects jsonb,
+    earlier_claims bigint[],
     CONSTRAINT workers_pkey PRIMARY KEY (name, ledger)
 );
+CREATE TRIGGER workers_earlier_claims BEFORE UPDATE OF seen_at ON pgwake.workers FOR EACH ROW WHEN (isfinite(old.seen_at)) EXECUTE FUNCTION pgwake.keep_earlier_claims();
 COMMENT ON COLUMN pgwake.workers.found_timed IS 'Of the jobs found by the fallback scan, those that became due by time: no wake-up could be expected for them.';
 COMMENT ON COLUMN pgwake.workers.jobs_deferred IS 'Times that jobs were put off: a command that exits with 75, or a handler that says "later".';
 COMMENT ON COLUMN pgwake.workers.types IS 'Job types that the worker claims. Empty: all.';
 COMMENT ON COLUMN pgwake.workers.backend IS 'Process id of the worker''s session. If it''s gone, so is the worker. Null behind a pooler.';
 COMMENT ON COLUMN pgwake.workers.moments IS 'Last steps of the worker, such as hearing a wake-up. Written only while a dashboard shows them.';
+COMMENT ON COLUMN pgwake.workers.last_reconnects IS 'The last reconnects, oldest first: number, at, away_ms and reason. Null: the worker keeps no such list.';
+COMMENT ON COLUMN pgwake.workers.earlier_claims IS 'Earlier reports, five numbers each: milliseconds since 1970, and claims got, empty, contended and error.';
 
 CREATE SEQUENCE pgwake.jobs_woken MINVALUE 0 START 0;
 
@@ -224,6 +229,7 @@ declare
     first_expiry timestamptz;
     entries bigint;
     claimed bigint;
+    is_missed boolean := false;
 begin
     if coalesce(claim.worker, '') = '' or claim.max_jobs not between 1 and 10000
        or claim.lease is null or claim.lease < interval '1 second' then
@@ -291,7 +297,22 @@ begin
     returning t.id, t.lease_token, t.job_type, t.payload, t.attempts, t.max_attempts,
               coalesce(t.idempotency_key, 'jobs/' || t.id), t.locked_until;
     get diagnostics claimed = row_count;
-    perform pgwake.count_work('jobs', claim.worker, wanted, array[(claimed > 0)::int, (claimed = 0)::int, 0, 0]);
+    -- 6. If jobs are due although the claim got none, other sessions have locked them.
+    if claimed = 0 then
+        is_missed := (
+            select true from pgwake.jobs t
+            where claim.types is null and t.status = 'ready' and t.run_at <= now()
+            order by t.run_at, t.id limit 1
+        ) is not null or exists (
+            select from unnest(claim.types) k(type) cross join lateral (
+                select from pgwake.jobs t
+                where t.status = 'ready'
+                  and (t.job_type, t.run_at) >= (k.type, '-infinity'::timestamptz)
+                  and (t.job_type, t.run_at) <= (k.type, now())
+                order by t.job_type, t.run_at, t.id limit 1) b);
+    end if;
+    perform pgwake.count_work('jobs', claim.worker, wanted,
+        array[(claimed > 0)::int, (claimed = 0 and not is_missed)::int, 0, 0, is_missed::int]);
 end
 $function$;
 REVOKE EXECUTE ON FUNCTION pgwake.claim(text,text[],integer,interval) FROM PUBLIC;
@@ -323,6 +344,7 @@ declare
     first_expiry timestamptz;
     entries bigint;
     claimed bigint;
+    is_missed boolean := false;
 begin
     if coalesce(claim_messages.worker, '') = '' or claim_messages.max_messages not between 1 and 10000
        or claim_messages.lease is null or claim_messages.lease < interval '1 second' then
@@ -394,8 +416,24 @@ begin
     returning t.id, t.lease_token, t.topic, t.key, t.payload, t.attempts, t.max_attempts,
               coalesce(t.idempotency_key, 'outbox/' || t.id), t.locked_until;
     get diagnostics claimed = row_count;
-    perform pgwake.count_work(
-        'outbox', claim_messages.worker, wanted, array[(claimed > 0)::int, (claimed = 0)::int, 0, 0]);
+    -- 6. If messages are due although the claim got none, other sessions have locked them.
+    if claimed = 0 then
+        is_missed := (
+            select true from pgwake.outbox t
+            where claim_messages.types is null and t.status = 'PENDING'
+              and coalesce(t.next_attempt_at, t.created_at) <= now()
+            order by coalesce(t.next_attempt_at, t.created_at), t.id limit 1
+        ) is not null or exists (
+            select from unnest(claim_messages.types) k(type) cross join lateral (
+                select from pgwake.outbox t
+                where t.status = 'PENDING'
+                  and (t.topic, coalesce(t.next_attempt_at, t.created_at))
+                      >= (k.type, '-infinity'::timestamptz)
+                  and (t.topic, coalesce(t.next_attempt_at, t.created_at)) <= (k.type, now())
+                order by t.topic, coalesce(t.next_attempt_at, t.created_at), t.id limit 1) b);
+    end if;
+    perform pgwake.count_work('outbox', claim_messages.worker, wanted,
+        array[(claimed > 0)::int, (claimed = 0 and not is_missed)::int, 0, 0, is_missed::int]);
 end
 $function$;
 REVOKE EXECUTE ON FUNCTION pgwake.claim_messages(text,text[],integer,interval) FROM PUBLIC;
@@ -465,8 +503,10 @@ AS $function$
 declare
     setting constant text := 'pgwake.' || queue || '_work';
     ms constant bigint := floor(extract(epoch from clock_timestamp()) * 1000);
-    kept bigint[] := coalesce(nullif(current_setting(setting, true), '')::bigint[], '{0,0,0,0,0}');
+    kept bigint[] := coalesce(nullif(current_setting(setting, true), '')::bigint[], '{0,0,0,0,0,0}');
     name constant text := coalesce(worker, nullif(current_setting('pgwake.worker', true), ''));
+    earlier record;
+    reconnect jsonb;
 begin
     if name is null then
         return;
@@ -474,31 +514,54 @@ begin
     if worker is distinct from current_setting('pgwake.worker', true) and worker is not null then
         perform set_config('pgwake.worker', worker, false);
     end if;
-    for i in 1..4 loop
-        kept[i + 1] := kept[i + 1] + n[i];
+    for i in 1..5 loop
+        kept[i + 1] := coalesce(kept[i + 1], 0) + coalesce(n[i], 0);
     end loop;
     if ms - kept[1] between 0 and 2000 then
         perform set_config(setting, kept::text, false);
         return;
     end if;
-    perform from pgwake.workers w where w.name = name and w.ledger = queue for update skip locked;
+    select w.version, w.backend, w.seen_at, w.reconnects into earlier
+    from pgwake.workers w where w.name = name and w.ledger = queue for update skip locked;
     if found then
+        if kept[1] = 0 and earlier.version = 'SQL' and earlier.backend is not null
+           and isfinite(earlier.seen_at) then
+            -- The server reuses process ids. The start of another role's session may be hidden.
+            if earlier.seen_at < pg_postmaster_start_time() or not exists (
+                select from pg_stat_get_activity(earlier.backend) a
+                where coalesce(a.backend_start <= earlier.seen_at, true)
+            ) then
+                reconnect := jsonb_build_object(
+                    'number', earlier.reconnects + 1, 'at', clock_timestamp(), 'backend', earlier.backend,
+                    'away_ms', round(extract(epoch from clock_timestamp() - earlier.seen_at) * 1000),
+                    'reason', case when earlier.seen_at < pg_postmaster_start_time()
+                                   then 'the server restarted' end);
+            end if;
+        end if;
         update pgwake.workers w
-        set seen_at = now(), types = case when count_work.worker is null then w.types else coalesce(count_work.types, '{}') end,
-            pid = pg_backend_pid(), backend = pg_backend_pid(), claims_got = w.claims_got + kept[2],
-            claims_empty = w.claims_empty + kept[3], jobs_done = w.jobs_done + kept[4], jobs_failed = w.jobs_failed + kept[5]
+        set seen_at = now(), pid = pg_backend_pid(), backend = pg_backend_pid(),
+            types = case when count_work.worker is null then w.types else coalesce(count_work.types, '{}') end,
+            claims_got = w.claims_got + kept[2], claims_empty = w.claims_empty + kept[3],
+            jobs_done = w.jobs_done + kept[4], jobs_failed = w.jobs_failed + kept[5],
+            claims_contended = w.claims_contended + kept[6],
+            reconnects = w.reconnects + (reconnect is not null)::int,
+            last_reconnects = case
+                when reconnect is null then w.last_reconnects
+                when jsonb_typeof(w.last_reconnects) is distinct from 'array' then jsonb_build_array(reconnect)
+                when jsonb_array_length(w.last_reconnects) < 10 then w.last_reconnects || reconnect
+                else (w.last_reconnects - 0) || reconnect end
         where w.name = name and w.ledger = queue;
     elsif exists (select from pgwake.workers w where w.name = name and w.ledger = queue) then
         perform set_config(setting, kept::text, false);
         return;
     else
-        insert into pgwake.workers
-            (name, ledger, host, pid, version, types, backend, claims_got, claims_empty, jobs_done, jobs_failed)
-        values (name, queue, coalesce(host(inet_client_addr()), 'local'), pg_backend_pid(), 'SQL', coalesce(types, '{}'),
-                pg_backend_pid(), kept[2], kept[3], kept[4], kept[5])
+        insert into pgwake.workers (name, ledger, host, pid, version, types, backend,
+                                    claims_got, claims_empty, jobs_done, jobs_failed, claims_contended)
+        values (name, queue, coalesce(host(inet_client_addr()), 'local'), pg_backend_pid(), 'SQL',
+                coalesce(types, '{}'), pg_backend_pid(), kept[2], kept[3], kept[4], kept[5], kept[6])
         on conflict do nothing;
     end if;
-    perform set_config(setting, array[ms, 0, 0, 0, 0]::text, false);
+    perform set_config(setting, array[ms, 0, 0, 0, 0, 0]::text, false);
 end
 $function$;
 REVOKE EXECUTE ON FUNCTION pgwake.count_work(text,text,text[],bigint[]) FROM PUBLIC;
@@ -932,6 +995,24 @@ end
 $function$;
 REVOKE EXECUTE ON FUNCTION pgwake.finish_message(bigint,uuid) FROM PUBLIC;
 COMMENT ON FUNCTION pgwake.finish_message(bigint,uuid) IS 'Records a message as sent. False: the lease was lost, and the message is sent again or was sent elsewhere.';
+
+CREATE OR REPLACE FUNCTION pgwake.keep_earlier_claims()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'pg_catalog', 'pg_temp'
+AS $function$
+declare
+    ms constant bigint := floor(extract(epoch from old.seen_at) * 1000);
+    size constant int := coalesce(cardinality(old.earlier_claims), 0);
+begin
+    if not coalesce(old.earlier_claims[size - 4] between ms - 4000 and ms, false) then
+        new.earlier_claims := old.earlier_claims[greatest(size - 69, 1):size]
+            || array[ms, old.claims_got, old.claims_empty, old.claims_contended, old.claims_error];
+    end if;
+    return new;
+end
+$function$;
+REVOKE EXECUTE ON FUNCTION pgwake.keep_earlier_claims() FROM PUBLIC;
 
 CREATE OR REPLACE FUNCTION pgwake.lease_mark(queue text, types text[])
  RETURNS timestamp with time zone

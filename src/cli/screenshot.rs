@@ -101,12 +101,13 @@ impl Picture {
 
 /// Prepares a recording to be played, with its setup changed by `change`.
 pub(super) fn playback(
-    recording: Recording,
+    mut recording: Recording,
     change: impl FnOnce(Setup) -> Setup,
 ) -> Result<Playback, Failure> {
     if recording.events.is_empty() {
         return Err(Failure::failed("the recording contains no events"));
     }
+    recording.upgrade();
     let setup: Setup = serde_json::from_value(recording.about).unwrap_or_default();
     Ok(Playback::new(change(setup), recording.events))
 }

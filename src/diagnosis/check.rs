@@ -8,7 +8,7 @@ use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::{FINDINGS, is_server_wide};
 use super::range::Range;
 use super::tracker::Tracker;
-use crate::model::{Quality, Sample, Trouble, describe_unlisted};
+use crate::model::{Clients, Quality, Sample, Trouble, describe_unlisted};
 use crate::text::without_secrets;
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
@@ -36,12 +36,26 @@ pub fn parse_range(text: &str) -> Result<(String, Range), String> {
     Ok((name.to_owned(), Range::parse(range)?))
 }
 
+/// Findings and figures that need only the list of other sessions. Hosted servers may keep it from ordinary roles.
+const ABOUT_SESSIONS: [&str; 6] = [
+    "connection-limit",
+    "connections-full",
+    "connections",
+    "notify-lock",
+    "listener-transaction",
+    "listener-not-reading",
+];
+const SESSIONS: &str = "other roles' sessions";
+const REPORTS: &str = "workers' reports";
+
 /// Everything that is wrong or unknown, with its level.
 #[derive(Default)]
 struct Problems {
     all: Vec<(Level, String)>,
     /// Reasons already reported. If a table can't be read, all its figures are unknown for the same reason.
     reasons: BTreeSet<String>,
+    /// What this role can't see on a healthy queue either. The line names it, but the state doesn't change.
+    unseen: BTreeSet<&'static str>,
 }
 
 impl Problems {
@@ -80,7 +94,7 @@ pub(crate) fn check_listed(
             }
         }
     }
-    let mut problems = problems.all;
+    let Problems { all: mut problems, unseen, .. } = problems;
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
     let text = if problems.is_empty() {
@@ -88,17 +102,36 @@ pub(crate) fn check_listed(
     } else {
         problems.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(", ")
     };
+    let unseen = Vec::from_iter(unseen).join(" and ");
+    let text = if unseen.is_empty() { text } else { format!("{text} (can't see {unseen})") };
     (worst, format!("{} | {}", line(worst, &text), data.join(" ")))
+}
+
+/// Whether a finding or figure is unknown only because this role may not see other sessions.
+fn lacks_sessions(sample: &Sample, name: &str, why: &str) -> bool {
+    let asks_for_grant = sample.evidence.hidden.current().is_some_and(|h| why.ends_with(&h.grant()));
+    asks_for_grant || ABOUT_SESSIONS.contains(&name) && why == Trouble::NoPrivilege.to_string()
+}
+
+fn is_about_reports(trouble: &Trouble) -> bool {
+    let reasons = [Clients::NO_REPORTS, Clients::REPORTS_HIDDEN];
+    matches!(trouble, Trouble::NotApplicable(why) if reasons.contains(&why.as_str()))
 }
 
 fn check_findings(sample: &Sample, is_first: bool, tracker: &Tracker, problems: &mut Problems) {
     let facts = tracker.facts(sample);
+    if sample.workers.trouble().is_some_and(is_about_reports) {
+        problems.unseen.insert(REPORTS);
+    }
     let is_new = |f: &&Finding| f.figure.is_none() && (is_first || !is_server_wide(f));
     for finding in FINDINGS.iter().filter(is_new) {
         let judged = finding.judge(facts);
         match &judged.verdict {
             Verdict::Bad => {
                 problems.all.push((finding.level, describe_problem(sample, finding, &judged)));
+            }
+            Verdict::Unknown(why) if lacks_sessions(sample, finding.name, why) => {
+                problems.unseen.insert(SESSIONS);
             }
             Verdict::Unknown(why) => {
                 problems.add_unknown(format!("{}: can't check {:?}:", sample.queue, finding.title), why);
@@ -125,8 +158,8 @@ fn check_figure(
     let (warning, critical) = (figure.limits)(facts.limits);
     let (own_warning, own_critical) = (of(&ranges.warning), of(&ranges.critical));
     // With the default limits, report the finding's text, which explains more than the bare number.
-    let finding =
-        FINDINGS.iter().filter(|f| f.figure == Some(figure.name) && own_warning.or(own_critical).is_none());
+    let has_own_range = own_warning.or(own_critical).is_some();
+    let finding = FINDINGS.iter().filter(|f| f.figure == Some(figure.name) && !has_own_range);
     let found = finding.map(|f| (f, f.judge(facts))).find(|(_, judged)| judged.verdict == Verdict::Bad);
     let (warning, critical) = (own_warning.or(warning), own_critical.or(critical));
     let reading = (figure.read)(sample);
@@ -149,6 +182,13 @@ fn check_figure(
             {
                 problems.add_unknown(name.clone(), "counting stopped before the limit");
             }
+        }
+        // A limit that a person has set must not pass unseen.
+        (None, Some(why)) if has_own_range && sample.workers.trouble().is_some_and(is_about_reports) => {
+            problems.add_unknown(name.clone(), &why.to_string());
+        }
+        (None, Some(why)) if !has_own_range && lacks_sessions(sample, figure.name, &why.to_string()) => {
+            problems.unseen.insert(SESSIONS);
         }
         (None, Some(why))
             if !matches!(why, Trouble::NotApplicable(_)) && (warning, critical) != (None, None) =>

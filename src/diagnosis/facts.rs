@@ -55,38 +55,10 @@ impl<'a> Facts<'a> {
         self.sample.sessions.current().into_iter().flatten().filter(move |s| s.marks.contains(&mark))
     }
 
-    /// Sentence fragment naming the session that probably keeps the notification queue from shrinking. It's a guess:
-    /// only listeners hold the queue back, and the server doesn't show which sessions listen.
-    pub(super) fn queue_holder(&self) -> String {
-        let deaf = self.marked(SessionMark::NotReading).next().map(|s| (s, "doesn't read".to_owned()));
-        let listener = || self.longest_of(SessionMark::ProbableListener).filter(|(_, open)| *open > 1.0);
-        let other = || {
-            self.longest_of(SessionMark::LongTransaction)
-                .or_else(|| self.longest_of(SessionMark::IdleInTransaction))
-        };
-        let in_transaction = || {
-            let (session, open) = listener().or_else(other)?;
-            Some((session, format!("may be a listener, in a transaction for {}", age(open))))
-        };
-        let found = deaf.or_else(in_transaction);
-        found.map_or_else(String::new, |(s, why)| format!(" · pid {} ({}) {why}", s.pid, s.application))
-    }
-
     /// The session with this mark whose transaction is the oldest, and its age in seconds.
     pub(super) fn longest_of(&self, mark: SessionMark) -> Option<(&'a Session, f64)> {
         let open = |s: &'a Session| Some((s, s.transaction_age?));
         self.marked(mark).filter_map(open).max_by(|a, b| a.1.total_cmp(&b.1))
-    }
-
-    /// A session that may be a listener although its last statement doesn't show it: it has a long transaction, and is
-    /// idle or notifications pile up. That excludes backups and reports, which are busy and hold back no notifications.
-    pub(super) fn possible_listener(&self) -> Option<(&'a Session, f64)> {
-        // If the queue is blocked, the long transaction is more likely the blocker than a listener.
-        let (session, open) =
-            self.longest_of(SessionMark::LongTransaction).filter(|_| !self.is_blocked())?;
-        let is_idle = session.marks.contains(&SessionMark::IdleInTransaction);
-        let piles_up = self.sample.vitals.queue_usage.current().is_some_and(|usage| *usage > 0.0);
-        (is_idle || piles_up).then_some((session, open))
     }
 
     pub(super) fn pauses(&self) -> &'a [Pause] {

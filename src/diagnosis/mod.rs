@@ -2,11 +2,13 @@
 
 mod alerts;
 pub mod check;
+mod connections;
 mod facts;
 pub mod figures;
 mod finding;
 mod findings;
 pub mod headline;
+mod listeners;
 mod range;
 pub mod runbook;
 pub mod series;

@@ -78,6 +78,10 @@ fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
     json!({
         "notify_commit_lock": reading(&s.notify_lock),
         "connections": reading(&s.connections.map(|(used, max)| json!({ "used": used, "max": max }))),
+        "connection_limits_reached": s.clients.limits.current(),
+        "recent_reconnects": s.clients.reconnects,
+        "claims_per_second": reading(&s.clients.claims.map(|claims| claims.per_second)),
+        "jobs_per_claim": reading(&s.clients.claims.map(|claims| claims.jobs_per_claim)),
         "sessions": reading(&s.sessions),
         "longest_transaction_seconds": reading(&e.longest_transaction),
         "hidden_sessions": reading(&e.hidden),

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use crate::model::{
-    BudgetState, ClaimOutcome, Event, Link, Listen, ScanReason, Wake, WorkerEvent, lease_lost,
+    BudgetState, ClaimOutcome, Event, Link, Listen, Reconnected, ScanReason, Wake, WorkerEvent, lease_lost,
 };
 use crate::text::{age, count, counted};
 
@@ -161,6 +161,19 @@ fn worker_text(event: &WorkerEvent) -> Option<String> {
             format!("recovered in {took}, {after} after the reconnect, with {jobs}")
         }
     })
+}
+
+/// Formats a line such as `mail-1 reconnected after 0.8s: 57P01 terminating connection`.
+pub(crate) fn reconnect_text(event: &Reconnected) -> String {
+    let bound = if event.away_at_most { "within" } else { "after" };
+    let away = event.away_seconds.map(|s| if s < 0.1 { format!("{:.0}ms", s * 1e3) } else { age(s) });
+    let away = away.map(|time| format!(" {bound} {time}")).unwrap_or_default();
+    let reason = match &event.reason {
+        Some(reason) => format!(": {reason}"),
+        None if event.seen => ": its listening session ended, and another began".to_owned(),
+        None => String::new(),
+    };
+    format!("{} reconnected{away}{reason}", event.worker)
 }
 
 /// Formats a line such as `jobs: 1,004 jobs found by wake-ups in 2 scans`.

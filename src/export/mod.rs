@@ -8,5 +8,6 @@ pub mod metrics;
 mod text;
 
 pub use json::{lease, status};
+pub(crate) use log::reconnect_text;
 pub use log::{Log, event_text, found_text};
 pub use text::{leases, status as status_text};

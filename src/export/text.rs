@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use super::log::reconnect_text;
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{FINDINGS, Facts, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, describe_unlisted};
-use crate::text::{age, ago, attempts, count, fit, fit_middle, pad_left, percent, rate};
+use crate::text::{age, ago, attempts, count, counted, fit, fit_middle, pad_left, percent, rate};
 
 /// A figure with its quality: `1,204`, `>=10,000`, `~412/s`, `- (no privilege)`.
 fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
@@ -56,7 +57,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
             ),
             (
                 "recovery p95",
-                figure(&s.vitals.recovery_p95, |v| v.map_or_else(|| "no reconnect".to_owned(), age)),
+                figure(&s.vitals.recovery_p95, |v| v.map_or_else(|| "none lately".to_owned(), age)),
                 "reconnects",
                 figure(&s.vitals.reconnects, |n| count(u64::try_from(*n).unwrap_or(0))),
             ),
@@ -73,9 +74,33 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         if !optional.is_empty() {
             let _ = writeln!(out, "{}", optional.trim_end());
         }
+        list_clients(&mut out, s);
         list_findings(&mut out, tracker.facts(s), at == 0);
     }
     out
+}
+
+/// Lists what stands in for claim success if workers don't report, and the newest reconnects.
+fn list_clients(out: &mut String, s: &Sample) {
+    const RECONNECTS: usize = 5;
+    let claims = &s.clients.claims;
+    if claims.is_current() {
+        let per_second = figure(claims, |c| format!("{:.1}", c.per_second));
+        let jobs = claims.current().and_then(|c| c.jobs_per_claim);
+        let jobs = jobs.map_or_else(|| "no claims".to_owned(), |jobs| format!("~{jobs:.1}"));
+        let _ = writeln!(out, "  claims per second {}  jobs per claim {jobs}", fit(&per_second, 18));
+    } else if s.workers.value().is_none() && !claims.is_unread() {
+        let _ = writeln!(out, "  claims per second {}", figure(claims, |_| String::new()));
+    }
+    let all = &s.clients.reconnects;
+    let left_out = all.len().saturating_sub(RECONNECTS);
+    if left_out > 0 {
+        let _ = writeln!(out, "  {} in --json", counted(left_out as u64, "earlier reconnect"));
+    }
+    for event in &all[left_out..] {
+        let when = ago((s.taken_at - event.at).as_seconds_f64());
+        let _ = writeln!(out, "  {when}: {}", reconnect_text(event));
+    }
 }
 
 /// Lists all problems and the checks that couldn't run. Server-wide problems are listed under the first queue. Each

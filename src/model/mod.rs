@@ -4,6 +4,7 @@
 //! else connects the two.
 
 mod backlog;
+mod clients;
 mod connection_state;
 mod doctor;
 mod event;
@@ -24,6 +25,8 @@ mod worker;
 
 #[doc(hidden)]
 pub use backlog::*;
+#[doc(hidden)]
+pub use clients::*;
 #[doc(hidden)]
 pub use connection_state::*;
 #[doc(hidden)]

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
+use super::{Clients, Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
 
 /// Jobs by state. Counting stops at a limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ pub struct Vitals {
     pub claim_p99_ms: Reading<Option<f64>>,
     /// Seconds from a lost connection to the end of the scan for missed jobs, p95 of the slowest worker.
     pub recovery_p95: Reading<Option<f64>>,
-    /// Reconnects of all workers since they started.
+    /// Reconnects of all workers since they started. If none reports, those that pgwake has seen.
     pub reconnects: Reading<i64>,
     /// Share of jobs in the last minute that only the fallback scan found, 0 to 1. `None` without jobs.
     pub fallback_share: Reading<Option<f64>>,
@@ -148,6 +148,8 @@ pub struct Sample {
     pub sessions: Reading<Vec<Session>>,
     pub notify_lock: Reading<NotifyLock>,
     pub connections: Reading<(i64, i64)>,
+    #[serde(skip_serializing_if = "Clients::is_unread")]
+    pub clients: Clients,
     pub evidence: Evidence,
     pub cost: Cost,
 }

@@ -9,7 +9,8 @@ use super::LockWait;
 #[serde(rename_all = "snake_case")]
 pub enum SessionMark {
     LongTransaction,
-    /// The last statement was LISTEN. The server doesn't show the channels of other sessions, so this is a guess.
+    /// The session was seen to run LISTEN. The server doesn't show the channels of other sessions, so this is a
+    /// guess.
     ProbableListener,
     /// The client doesn't read its socket (wait event ClientWrite), and the session keeps a snapshot.
     NotReading,

@@ -139,6 +139,11 @@ impl Error {
         self.sqlstate().is_some_and(|code| code.starts_with("42"))
     }
 
+    /// Whether this server lacks a function of the statement, or keeps it from this role.
+    pub(crate) fn is_unsupported(&self) -> bool {
+        self.is_lasting() || self.sqlstate() == Some(sqlstate::FEATURE_NOT_SUPPORTED)
+    }
+
     pub fn is_retryable(&self) -> bool {
         matches!(self.sqlstate(), Some(sqlstate::DEADLOCK | sqlstate::SERIALIZATION_FAILURE))
     }

@@ -9,12 +9,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{sleep, timeout};
 
 use super::backoff::Backoff;
 use super::conninfo::Conninfo;
 use super::error::{Error, sqlstate};
+use super::outages::{Outage, Outages};
 use super::probe::{describe_difference, share_a_backend};
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
@@ -67,6 +69,7 @@ pub struct Listener {
     state: watch::Receiver<ListenState>,
     wakes: broadcast::Sender<Wake>,
     paused: watch::Sender<bool>,
+    outages: Arc<Mutex<Outages>>,
     task: tokio::task::JoinHandle<()>,
 }
 
@@ -96,8 +99,13 @@ impl Listener {
         let (set_state, state) = watch::channel(ListenState::Starting);
         let (wakes, _) = broadcast::channel(WAKE_BUFFER);
         let (paused, is_paused) = watch::channel(false);
-        let task = tokio::spawn(run(config, channels, sink, set_state, wakes.clone(), is_paused));
-        Self { state, wakes, paused, task }
+        let outages = Arc::default();
+        let run = run(config, channels, sink, set_state, wakes.clone(), is_paused, Arc::clone(&outages));
+        Self { state, wakes, paused, outages, task: tokio::spawn(run) }
+    }
+
+    pub(crate) fn outages_after(&self, moment: Instant) -> Vec<Outage> {
+        self.outages.lock().ended_after(moment)
     }
 
     pub fn state(&self) -> watch::Receiver<ListenState> {
@@ -136,6 +144,7 @@ async fn run(
     state: watch::Sender<ListenState>,
     wakes: broadcast::Sender<Wake>,
     mut is_paused: watch::Receiver<bool>,
+    outages: Arc<Mutex<Outages>>,
 ) {
     let mut generation = 0;
     let (mut backoff, mut short_sessions) = (Backoff::default(), Backoff::default());
@@ -168,6 +177,7 @@ async fn run(
         match opened {
             Ok(Opened::Listening(session, phases)) => {
                 generation += 1;
+                outages.lock().end();
                 backoff = Backoff::default();
                 let (up, pid) = (Instant::now(), session.pid());
                 let announce = |config: &ListenConfig, again| {
@@ -199,6 +209,7 @@ async fn run(
                 session.close().await;
                 since = Instant::now();
                 lost_at = Some(since);
+                outages.lock().begin(loss.clone());
                 state.send_replace(ListenState::Down(loss.clone()));
                 sink.emit(Event::Listen(Listen::Down { loss, up_ms: millis(up.elapsed()) }));
                 if up.elapsed() >= SHORT_SESSION {

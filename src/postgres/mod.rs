@@ -5,6 +5,7 @@ mod connect;
 mod conninfo;
 mod error;
 mod listen;
+mod outages;
 mod owner_check;
 mod prepared;
 mod probe;
@@ -29,6 +30,7 @@ pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
 #[doc(hidden)]
 pub use listen::ListenState;
 pub use listen::{ListenConfig, Listener};
+pub(crate) use outages::{Outage, Outages};
 #[doc(hidden)]
 pub use owner_check::Used;
 #[doc(hidden)]

@@ -30,6 +30,7 @@ mod scratch;
 mod sql;
 mod suggest;
 mod unclaimable;
+mod worker_history;
 mod worker_steps;
 mod workers;
 
@@ -75,6 +76,7 @@ pub use read::CappedCounts;
 pub use scratch::{Tally, mark_scratch};
 #[doc(hidden)]
 pub use suggest::read_table_shape;
+pub(crate) use worker_history::{NumberedOutage, WorkerPast, read_pasts, write_reconnects};
 #[doc(hidden)]
 pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
 #[doc(hidden)]

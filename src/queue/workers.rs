@@ -49,12 +49,13 @@ fn list_sql() -> String {
     let (counters, times) = (Counters::NAMES.join(", "), TIMES.join(", "));
     format!(
         "select name, ledger, host, pid, version, started_at, seen_at, array[{counters}], array[{times}], budget, reconnects,
-           array(select left(t.name, 200) from jsonb_array_elements_text(to_jsonb(w) -> 'types') t(name) limit 1000),
-           (to_jsonb(w) ->> 'backend')::int
+           array(select left(t.name, 200) from jsonb_array_elements_text(whole -> 'types') t(name) limit 1000),
+           (whole ->> 'backend')::int
          from (select * from pgwake.workers
                where ledger = $1 and seen_at > now() - interval '1 hour'
                  and isfinite(seen_at) and isfinite(started_at)
-               order by seen_at desc limit 1000) w
+               order by seen_at desc limit 1000) w,
+              lateral (select to_jsonb(w) offset 0) j(whole)
          order by name"
     )
 }

@@ -6,6 +6,7 @@
 //! Events never contain payloads, and literals in the statements of other sessions are hidden.
 
 mod delta;
+mod older;
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, Read, Write};

@@ -8,6 +8,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::clients::ClientWatch;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::locks::{self, LockSummary};
 use super::low_mark::{Found, LowMark};
@@ -48,12 +49,14 @@ const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
 const MIN_BLOCKER_AGE_S: f64 = 2.0;
 
-/// Follows the history of the server and its tables from pass to pass.
+/// Follows the server, its clients and the history of its tables from pass to pass.
 #[derive(Default)]
 pub(super) struct Rewinds {
     watch: HistoryWatch,
     /// Changes that haven't become events yet.
     pub(super) notes: Vec<String>,
+    pub(super) clients: ClientWatch,
+    pub(super) lag: standby::Lag,
 }
 
 pub(super) type Histories = HashMap<String, History>;
@@ -227,11 +230,15 @@ pub(super) async fn run_pass(
         let server =
             ask_server(session, &queues, long_transaction, probe_timeout, needs_blockers, &lockers);
         let point = HistoryPoint::read(session, &queues, rewinds.watch.asks_server());
-        join!(server, join_all(queues.iter().map(ask)), point)
+        let clients = Box::pin(rewinds.clients.ask(session, &queues));
+        join!(server, join_all(queues.iter().map(ask)), point, clients)
     };
-    let ((server, answers, point), worked_ms) = server_figures::measure(session, probe_timeout, run).await;
+    let ((server, answers, point, clients), worked_ms) =
+        server_figures::measure(session, probe_timeout, run).await;
     let server = server?;
     let clock = server.clock;
+    let behind = rewinds.lag.read(session, clock.in_recovery).await;
+    let behind = behind.map_or_else(Reading::unknown, |seconds| Reading::exact(seconds, clock.now));
     if let Some(loss) = session.ended().borrow().clone() {
         return Err(Error::Statement(loss));
     }
@@ -242,7 +249,7 @@ pub(super) async fn run_pass(
     };
     let change = rewinds.watch.update(point, &queues);
     rewinds.notes.extend(change.notes);
-    let samples = queues
+    let mut samples: Vec<Sample> = queues
         .iter()
         .zip(answers)
         .enumerate()
@@ -261,10 +268,12 @@ pub(super) async fn run_pass(
             }
             sample.pass = number;
             sample.cost = cost;
+            sample.evidence.behind = behind.clone();
             history.last = Some(sample.clone());
             sample
         })
         .collect();
+    rewinds.clients.complete(&queues, &mut samples, &clients, clock.in_recovery);
     Ok((samples, clock.in_recovery))
 }
 
@@ -329,7 +338,7 @@ fn collect_evidence(
     server: &ServerAnswers,
     queue_index: usize,
 ) -> Evidence {
-    let Clock { now, behind, in_recovery, .. } = server.clock;
+    let now = server.clock.now;
     Evidence {
         table_locks: server.tables.map(|all| all[queue_index].clone()),
         row_security: server.row_security.map(|all| all[queue_index]),
@@ -343,7 +352,8 @@ fn collect_evidence(
             Some((_, hidden, longest)) if hidden.sessions > 0 => Reading::at_least(*longest, now),
             _ => server.connections.map(|(_, _, longest)| *longest),
         },
-        // The callers fill in these two.
+        // The callers fill in these three.
+        behind: Reading::default(),
         read_only: Reading::default(),
         idle_waits: Reading::default(),
         old_snapshot: match &server.blockers {
@@ -352,13 +362,6 @@ fn collect_evidence(
                 history.low_mark.set_blocker(oldest_blocker(blockers));
                 history.low_mark.old_snapshot()
             }),
-        },
-        behind: match behind {
-            Some(seconds) => Reading::exact(seconds, now),
-            None if in_recovery => {
-                Reading::unknown(Trouble::NotApplicable("nothing replayed yet".to_owned()))
-            }
-            None => Reading::unknown(Trouble::NotApplicable("not a standby".to_owned())),
         },
     }
 }
@@ -502,6 +505,7 @@ fn build_sample(
         sessions: server.sessions.clone().or_last(&last.sessions),
         notify_lock: server.lock.clone().or_last(&last.notify_lock),
         connections: server.connections.map(|(connections, _, _)| *connections).or_last(&last.connections),
+        clients: crate::model::Clients::default(),
         evidence,
         cost: Cost::default(),
     };
@@ -543,8 +547,9 @@ fn build_vitals(
     Vitals {
         oldest_ready: oldest_ready.or_last(&last.oldest_ready),
         queue_usage: server.usage.clone().or_last(&last.queue_usage),
-        claim_success: alive.map(|_| window.claim_success()).or_last(&last.claim_success),
-        claim_errors: alive.map(|_| window.claim_errors()).or_last(&last.claim_errors),
+        // `ClientWatch` fills in these two.
+        claim_success: Reading::default(),
+        claim_errors: Reading::default(),
         claim_p99_ms: largest(|w| w.claim.p99).or_last(&last.claim_p99_ms),
         recovery_p95: largest(|w| w.recovery.p95.map(|ms| ms / 1000.0)).or_last(&last.recovery_p95),
         reconnects: alive.map(|rows| rows.iter().map(|w| w.reconnects).sum()).or_last(&last.reconnects),

@@ -1,5 +1,6 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
+mod clients;
 mod event_buffer;
 mod fast;
 mod leases;

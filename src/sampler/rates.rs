@@ -56,6 +56,10 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
         (Some(counted), Some(reported)) => Reading::estimate(counted.min(reported), now.at),
         (Some(rate), None) | (None, Some(rate)) => Reading::estimate(rate, now.at),
         _ if last.is_none() => Reading::unknown(first()),
+        // Reading the jobs needs no right on their sequence.
+        _ if arrived == Err(Trouble::NoPrivilege) => {
+            Reading::unknown(Trouble::NotApplicable("no privilege to read the id sequence".to_owned()))
+        }
         _ => Reading::unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
             Trouble::NotApplicable("too many jobs to count, and no worker is reporting".to_owned())
         })),

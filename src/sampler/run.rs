@@ -14,6 +14,7 @@ use super::fast::{Histories, Rewinds, run_pass};
 use super::opened::{Opened, Setup, open};
 use super::queue_changes::describe_changes;
 use super::slow::read_for_findings;
+use super::standby::Lag;
 use crate::config::Sampling;
 use crate::model::{
     Backlog, Cost, ErrorDetails, Event, Link, Note, Reading, Sample, Server, Sink, Trouble, WorkerRow,
@@ -250,8 +251,10 @@ impl Sampler {
         for old in before {
             if !after.iter().any(|new| new.name == old.name && new.relation == old.relation) {
                 self.histories.remove(&old.name);
+                self.rewinds.clients.forget(&old.name);
             }
         }
+        self.rewinds.lag = Lag::default();
         let channels = queue::channels(&self.open.queues);
         if *self.channels.borrow() != channels {
             self.channels.send_replace(channels);

@@ -16,24 +16,16 @@ pub(super) const HIDDEN: &str = "<insufficient privilege>";
 
 pub(super) const MAX_BACKENDS: usize = 1000;
 
-/// The server's time and, on a standby, its replay lag.
+/// The server's time, and whether it's a standby.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     pub now: DateTime<Utc>,
     pub in_recovery: bool,
-    /// Seconds since the last replayed commit, or 0 if everything received is replayed and the standby is connected. `None`
-    /// on a primary, and before anything was replayed.
-    pub behind: Option<f64>,
 }
 
 pub(crate) async fn clock(session: &Session) -> Result<Clock, Error> {
-    let sql = "select now(), pg_is_in_recovery(), case when pg_is_in_recovery() then
-                 case when pg_last_wal_receive_lsn() = pg_last_wal_replay_lsn()
-                           and exists (select from pg_stat_wal_receiver) then 0
-                      else extract(epoch from clock_timestamp() - pg_last_xact_replay_timestamp())::float8 end
-               end";
-    let row = session.query_one(sql, &[]).await?;
-    Ok(Clock { now: row.field(0)?, in_recovery: row.field(1)?, behind: row.field(2)? })
+    let row = session.query_one("select now(), pg_is_in_recovery()", &[]).await?;
+    Ok(Clock { now: row.field(0)?, in_recovery: row.field(1)? })
 }
 
 /// `default_transaction_read_only` for new sessions. pgwake's own SET of this parameter doesn't affect these fields.

@@ -17,7 +17,7 @@ const MAX_PER_KIND: i64 = bounds::VACUUM_BLOCKERS as i64;
 /// They are still listed, because someone has to commit or roll back each of them.
 const SQL: &str = "\
 with wal as (
-  select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end as lsn
+  select {lsn} as lsn
 ), blockers as (
   select 'session' as kind, a.pid, coalesce(nullif(a.application_name, ''), a.backend_type, '') as name,
          concat_ws(', ', a.usename::text, a.state) as about,
@@ -36,7 +36,8 @@ with wal as (
          s.slot_type || case when s.active then ', read' else ', nobody reads it' end
          || case when s.xmin is null and s.catalog_xmin is not null then ', catalogs only' else '' end,
          greatest(age(s.xmin), age(s.catalog_xmin))::int8, null,
-         case when s.restart_lsn is not null then greatest(pg_wal_lsn_diff(wal.lsn, s.restart_lsn), 0)::int8 end
+         case when s.restart_lsn is not null and wal.lsn is not null
+              then greatest(pg_wal_lsn_diff(wal.lsn, s.restart_lsn), 0)::int8 end
   from pg_replication_slots s, wal
   where s.xmin is not null or s.catalog_xmin is not null or not s.active
   union all
@@ -54,10 +55,21 @@ where nth <= $1 order by {order}";
 const ORDER: &str =
     "nullif(xids, 0) desc nulls last, retained desc nulls last, seconds desc nulls last, name";
 
+const LSN: &str =
+    "case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end";
+
 pub(super) async fn find_vacuum_blockers(session: &Session) -> Result<Vec<VacuumBlocker>, Error> {
+    match read(session, LSN).await {
+        // Some managed services refuse the functions for the WAL. Then only the WAL that slots keep is unknown.
+        Err(e) if e.is_unsupported() => read(session, "null::pg_lsn").await,
+        blockers => blockers,
+    }
+}
+
+async fn read(session: &Session, lsn: &str) -> Result<Vec<VacuumBlocker>, Error> {
     // Read as bytes, because names and roles from other databases may use a different encoding.
     let sql = SQL.replace("{name}", &raw_text("name", 512)).replace("{about}", &raw_text("about", 512));
-    let sql = sql.replace("{order}", ORDER);
+    let sql = sql.replace("{order}", ORDER).replace("{lsn}", lsn);
     let rows = session.query(&sql, &[(&MAX_PER_KIND, Type::INT8)]).await?;
     rows.iter()
         .map(|r| {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{broadcast, watch};
 
+use super::reconnects::Reconnects;
 use super::stats::Times;
 use crate::model::{Phases, Wake};
 use crate::postgres::{ListenState, Listener};
@@ -23,8 +24,8 @@ pub(super) struct Reconnect {
 }
 
 pub(super) struct Listening {
-    /// Kept so that the listen session stays open.
-    _listener: Arc<Listener>,
+    /// Dropping it closes the listen session.
+    pub listener: Arc<Listener>,
     pub state: watch::Receiver<ListenState>,
     pub wakes: broadcast::Receiver<Wake>,
     /// Generation of the listen session at the last startup or reconnect scan.
@@ -33,6 +34,7 @@ pub(super) struct Listening {
     pub is_lost: bool,
     pub reconnect: Option<Reconnect>,
     pub reconnects: i64,
+    pub last_reconnects: Reconnects,
     pub recovery: Times,
     /// Whether the first scan has begun.
     pub has_scanned: bool,
@@ -45,11 +47,12 @@ impl Listening {
         Self {
             state: listener.state(),
             wakes: listener.wakes(),
-            _listener: listener,
+            listener,
             generation: 0,
             is_lost: false,
             reconnect: None,
             reconnects: 0,
+            last_reconnects: Reconnects::new(now),
             recovery: Times::default(),
             has_scanned: false,
             began: now,

@@ -29,6 +29,7 @@ mod lookbacks;
 mod payload;
 mod process_group;
 mod prune;
+mod reconnects;
 mod record_results;
 mod report;
 mod results;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::try_join_all;
 
 use super::heartbeat::read_paused;
+use super::listening::Listening;
 use super::run::Run;
 use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
@@ -24,6 +25,8 @@ impl Run {
         self.heartbeat.at = now + self.setup.settings.heartbeat;
         let Some((id, session)) = self.sessions.any() else { return };
         self.heartbeat.is_in_flight = true;
+        let Listening { listener, is_lost, last_reconnects, .. } = &mut self.listening;
+        let reconnects = last_reconnects.update(listener, *is_lost, &self.sessions.outages);
         let rows: Vec<WorkerRow> = self.served.iter().map(|served| self.worker_row(served)).collect();
         let moments = self
             .served
@@ -37,6 +40,9 @@ impl Run {
                 // Pipeline the writes, because this session records no results until they finish.
                 try_join_all(reports.iter().map(async |(row, moments)| {
                     queue::upsert_worker(&session, row).await?;
+                    if let Some(reconnects) = &reconnects {
+                        queue::write_reconnects(&session, row, reconnects).await?;
+                    }
                     match moments {
                         Some(moments) => queue::write_steps(&session, &row.name, &row.queue, moments).await,
                         None => Ok(()),
@@ -60,7 +66,7 @@ impl Run {
             pid: super::process_id(),
             version: VERSION.to_owned(),
             counters: served.stats.counters,
-            reconnects: self.listening.reconnects,
+            reconnects: self.listening.last_reconnects.count(self.listening.reconnects),
             recovery: self.listening.recovery.percentiles(RECOVERY_WINDOW),
             wake_latency: served.stats.wake.percentiles(CLAIMS_WINDOW),
             claim: served.stats.claim.percentiles(CLAIMS_WINDOW),
@@ -98,6 +104,7 @@ impl Run {
                 }
             }
             Err(error) => {
+                self.listening.last_reconnects.is_written = false;
                 if error.needs_new_session() {
                     self.sessions.lost(id, &error);
                 } else {

@@ -16,7 +16,7 @@ use super::handler::HandlerError;
 use super::inflight::Key;
 use super::results::JobResults;
 use crate::model::ScanReason;
-use crate::postgres::{Backoff, Error, Session};
+use crate::postgres::{Backoff, Error, Outages, Session};
 use crate::queue::{Claim, ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};
 
 /// How long to wait for a response after the worker has been asked to stop.
@@ -28,6 +28,8 @@ pub(super) struct Sessions {
     pub slots: Vec<SessionSlot>,
     pub answers: Answers,
     pub backoff: Backoff,
+    /// Times in which a slot had no session.
+    pub outages: Outages,
     /// The session for large payloads. A running fetch takes it out of this field.
     pub for_payloads: Option<Session>,
 }
@@ -40,6 +42,7 @@ impl Sessions {
             slots: (0..count.max(1)).map(slot).collect(),
             answers: Answers::default(),
             backoff: Backoff::default(),
+            outages: Outages::default(),
             for_payloads: None,
         };
         sessions.connected(0, first);
@@ -97,6 +100,9 @@ impl Sessions {
         let ended = session.wait_ended();
         *slot = SessionSlot { session: Some(Arc::new(session)), id, ..SessionSlot::default() };
         self.answers.add(id, async move { Outcome::SessionEnded(Error::Statement(ended.await)) });
+        if self.slots.iter().all(|slot| slot.session.is_some()) {
+            self.outages.end();
+        }
     }
 
     pub(super) fn connect_failed(&mut self, at: usize) {
@@ -111,6 +117,7 @@ impl Sessions {
             return;
         }
         log::info!("lost a database session, reconnecting: {}", error.details());
+        self.outages.begin(error.details());
         // The first attempt is made at once. If the new session fails, too, the pauses get longer.
         let first = self.backoff.attempts() == 0;
         let pause = self.backoff.next_pause();

@@ -7,8 +7,8 @@ use crate::model::{Counters, Percentiles};
 
 /// A short window, because claims are frequent and a slow-claim alert must clear soon after they speed up.
 pub(super) const CLAIMS_WINDOW: Duration = Duration::from_secs(20);
-/// Lost connections are rare, so their window is longer.
-pub(super) const RECOVERY_WINDOW: Duration = Duration::from_secs(600);
+/// Long enough for a monitoring system to see a slow recovery, and short enough for its alert to end soon.
+pub(super) const RECOVERY_WINDOW: Duration = Duration::from_secs(60);
 /// Maximum number of durations in `Times`.
 const MOST: usize = 5_000;
 

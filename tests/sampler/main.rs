@@ -4,16 +4,24 @@
 
 #[path = "../support/exporter.rs"]
 mod exporter;
+#[path = "../support/pooler.rs"]
+mod pooler;
 #[path = "../support/program.rs"]
 mod program;
 #[path = "../support/mod.rs"]
 mod support;
 
 mod check;
+mod claim_success;
+mod connection_limits;
 mod evidence;
+mod hosted;
 mod intervals;
+mod listeners;
 mod many_queues;
 mod metrics;
 mod queue_changes;
+mod reconnects;
 mod slow;
 mod unknown;
+mod watch;

@@ -171,7 +171,7 @@ fn refused_claims_are_not_blamed_on_other_sessions() {
     };
     expect(&with(0.8, 8.0), "claims-fail", Level::Critical, "the server refuses 80.0% of the claims");
     expect(&with(0.1, 8.0), "claims-empty", Level::Warn, "only 20.0% of the claims got jobs");
-    assert_ne!(diagnose(&with(0.1, 2.0)).name, "claims-empty", "a backlog that drains after a repair");
+    expect(&with(0.1, 2.0), "claims-empty", Level::Warn, "only 20.0% of the claims got jobs");
 }
 
 #[test]

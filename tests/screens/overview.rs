@@ -77,17 +77,16 @@ fn the_wake_up_timeline_ends_when_the_connection_is_lost() {
     assert!(lane(&app, END as f64 + 8.0) < 50, "nothing is known of the time since then");
 }
 
-/// While no job waits, a low share of successful claims raises no alert.
 #[test]
-fn a_vital_sign_beyond_its_limit_has_no_tick_even_without_an_alert() {
+fn a_vital_sign_beyond_its_limit_is_never_healthy() {
     let mut app = connected(setup());
     let mut s = flowing(END, 3.0, 3.0, 0);
     s.vitals.claim_success = Reading::exact(Some(0.589), s.taken_at);
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
-    assert!(shown[2].starts_with(" ✔ healthy"), "{}", shown[2]);
-    assert!(shown[3].contains("▲ claim success 58.9% < 90%"), "{}", shown[3]);
-    assert!(shown[3].contains("✔ oldest ready none ≤ 60s"), "{}", shown[3]);
+    assert!(shown[2].starts_with(" ▲ claims return no jobs"), "{}", shown[2]);
+    assert!(shown[4].contains("▲ claim success 58.9% < 90%"), "{}", shown[4]);
+    assert!(shown[4].contains("✔ oldest ready none ≤ 60s"), "{}", shown[4]);
 }
 
 #[test]

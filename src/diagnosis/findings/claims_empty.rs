@@ -1,23 +1,24 @@
 //! Workers try to claim ready jobs and get none.
 
-use super::{Facts, Judged, Lasts, Verdict, finding};
-use crate::model::SessionMark;
+use super::{Facts, Judged, Lasts, finding};
+use crate::model::{Reading, SessionMark};
 use crate::text::{age, percent};
 
 finding!("claims-empty", "claims return no jobs", Warn, Lasts::Fact);
 
-/// A low success rate counts only if jobs have waited this many seconds. The rate covers a minute, so it stays low
-/// after a fix, while the backlog drains.
-const WAITS: f64 = 5.0;
-
 fn judge(facts: Facts<'_>) -> Judged {
-    let judged = Judged::below(&facts.sample.vitals.claim_success, facts.limits.claim_success, percent);
-    if judged.verdict == Verdict::Bad && facts.oldest() < WAITS {
-        return Judged::good(judged.figure);
+    let vitals = &facts.sample.vitals;
+    let judged = Judged::below(&vitals.claim_success, facts.limits.claim_success, percent);
+    let success = judged.figure.clone();
+    let share = |reading: &Reading<Option<f64>>| reading.current().copied().flatten().unwrap_or(0.0);
+    if share(&vitals.claim_errors) * 2.0 > 1.0 - share(&vitals.claim_success) {
+        return judged.because(format!(
+            "only {success} of the claims got jobs · the worker's log has the server's error · {}",
+            facts.waiting()
+        ));
     }
     let suspect = facts.longest_of(SessionMark::LongTransaction).map_or_else(String::new, |(s, open)| {
         format!(" · perhaps because of pid {}, in a transaction for {}", s.pid, age(open))
     });
-    let success = judged.figure.clone();
     judged.because(format!("only {success} of the claims got jobs{suspect} · {}", facts.waiting()))
 }

@@ -1,7 +1,7 @@
-//! A session doesn't read what the server sends, and keeps the notification queue from shrinking.
+//! A listener doesn't read what the server sends, and keeps the notification queue from shrinking.
 
 use super::{Facts, Judged, Lasts, finding};
-use crate::model::SessionMark;
+use crate::diagnosis::listeners;
 use crate::text::count;
 
 finding!("listener-not-reading", "listener doesn't read", Warn, Lasts::Fact);
@@ -11,7 +11,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !reading.is_current() {
         return Judged::unread(reading);
     }
-    let all: Vec<_> = facts.marked(SessionMark::NotReading).collect();
+    let all: Vec<_> = listeners::not_reading(facts).collect();
     match all.first() {
         None => Judged::good("0").unless_hidden(facts),
         Some(s) => Judged::bad(count(all.len() as u64))

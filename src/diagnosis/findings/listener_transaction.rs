@@ -1,13 +1,14 @@
 //! A listening session has a transaction open, so the notification queue can't shrink.
 
 use super::{Facts, Judged, Lasts, Verdict, finding};
+use crate::diagnosis::listeners;
 use crate::model::{Session, SessionMark};
 use crate::text::age;
 
 finding!("listener-transaction", "listener in a transaction", Warn, Lasts::Value);
 
 /// Judges p99 of the open transactions: with fewer than a hundred listeners, that's the oldest. Whether a session listens
-/// is a guess from its last statement, because the server doesn't show the channels of other sessions.
+/// is a guess from its statements, because the server doesn't show the channels of other sessions.
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.sessions;
     if !reading.is_current() {
@@ -20,11 +21,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     let p99 = rank.checked_sub(1).and_then(|at| listeners.get(at)).copied().filter(|s| open(s) > 0.0);
     let judged = Judged::above(&reading.map(|_| p99.map(open)), facts.limits.listener_transaction_s, age);
     if judged.verdict != Verdict::Bad
-        && let Some((s, open)) = facts.possible_listener()
+        && let Some((s, open)) = listeners::suspect(facts)
     {
         let open = age(open);
         return Judged::bad(open.clone()).because(format!(
-            "pid {} ({}) has had a transaction open for {open}, and may be a listener",
+            "pid {} ({}) has had a transaction open for {open}, and may be a listener: notifications pile up",
             s.pid, s.application
         ));
     }

@@ -18,11 +18,13 @@ findings! {
     table_locked
     numbers_stale
     read_only
+    connection_limit
     no_worker
     rows_locked
     claims_fail
     notify_queue_fills
     notify_lock
+    connections_full
     workers_throttled
     worker_stuck
     wake_ups_missing
@@ -47,6 +49,7 @@ const SERVER_WIDE: &[&str] = &[
     "notify-queue-fills",
     "notify-queue-grows",
     "notify-lock",
+    "connections-full",
     "listener-transaction",
     "listener-not-reading",
 ];

@@ -1,6 +1,7 @@
 //! The server's notification queue is filling up. When it's full, no commit with a wake-up succeeds.
 
 use super::{Facts, Judged, Lasts, finding};
+use crate::diagnosis::listeners::queue_holder;
 use crate::text::{age, percent};
 
 finding!("notify-queue-fills", "notification queue fills", Critical, Lasts::Value, figure: "queue_usage");
@@ -15,5 +16,5 @@ fn judge(facts: Facts<'_>) -> Judged {
         _ => "when it's full, producers can't commit".to_owned(),
     };
     let figure = judged.figure.clone();
-    judged.because(format!("{figure} in use{} · {end}", facts.queue_holder()))
+    judged.because(format!("{figure} in use{} · {end}", queue_holder(facts)))
 }

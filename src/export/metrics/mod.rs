@@ -30,13 +30,16 @@ struct WorkerTotals {
     known: bool,
     total: Counters,
     reconnects: i64,
+    /// Whether any worker has reported that counts its reconnects.
+    knows_reconnects: bool,
     /// Last report of each worker, by name.
     seen: BTreeMap<String, WorkerRow>,
 }
 
 fn is_same_process(later: &WorkerRow, earlier: &WorkerRow) -> bool {
-    let is_same =
-        later.started_at == earlier.started_at && later.host == earlier.host && later.pid == earlier.pid;
+    // The SQL functions report the pid of their session, which changes with each reconnect.
+    let has_same_pid = later.uses_sql() || later.pid == earlier.pid;
+    let is_same = later.started_at == earlier.started_at && later.host == earlier.host && has_same_pid;
     is_same && later.counters.since(&earlier.counters).is_some()
 }
 
@@ -99,6 +102,8 @@ impl Exporter {
                 let queue = self.queues.entry(sample.queue.clone()).or_default();
                 if let Some(rows) = sample.workers.current() {
                     queue.totals.add(rows, queue.sample.as_ref().map(|(s, _)| s.taken_at));
+                    queue.totals.knows_reconnects |=
+                        !rows.is_empty() && sample.vitals.reconnects.is_current();
                 }
                 queue.sample = Some((*sample, mono));
                 self.samples += 1;

@@ -124,7 +124,8 @@ fn add_worker_totals(page: &mut Page, name: &str, queue: &QueueData) {
     for reason in ScanReason::ALL {
         page.put("pgwake_worker_found_total", &[name, reason.word()], c.found_by(reason) as f64);
     }
-    page.put("pgwake_worker_reconnects_total", &[name], queue.totals.reconnects as f64);
+    let reconnects = queue.totals.knows_reconnects.then_some(queue.totals.reconnects as f64);
+    page.put("pgwake_worker_reconnects_total", &[name], reconnects);
 }
 
 fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample) {

@@ -33,6 +33,7 @@ migrations! {
     13 "due_wakeups",
     14 "claims",
     15 "lease_marks",
+    16 "reconnects",
 }
 
 /// Migrations up to this version run together in one transaction. Later ones run one statement at a time, so that no
@@ -129,6 +130,7 @@ mod tests {
         0xfc66_f5c2_9d91_e8a1,
         0x6195_3820_e17c_93e4,
         0x4512_4f06_b976_e753,
+        0xf2da_2f3a_3e40_adaa,
     ];
 
     #[test]

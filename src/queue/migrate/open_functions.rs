@@ -14,7 +14,8 @@ with named as (
          case when prosecdef and proname ~ '^(claim|renew|finish|fail|defer)(_[a-z0-9_]+)?$' then 'worker'
               when prosecdef and proname in ('wake_jobs_debounced', 'wake_outbox_debounced') then 'trigger'
               when proname in ('complete_job', 'complete_message', 'count_work', 'create_queue',
-                               'renew_queues', 'unpaused', 'lease_mark', 'move_lease_mark') then 'helper' end as kind
+                               'renew_queues', 'unpaused', 'lease_mark', 'move_lease_mark',
+                               'keep_earlier_claims') then 'helper' end as kind
   from named where has_function_privilege('public', oid, 'execute')
 )
 select array(select name from open where kind = 'worker' order by name),

@@ -197,6 +197,17 @@ const SIGNS: [&[Sign]; MIGRATIONS.len()] = [
            select prefix || suffix from unnest(array['claim', 'claim_messages']) prefix,
                                         (select '_' || name from own union select '') s(suffix)))",
     )],
+    // V16
+    &[
+        Column("workers", "last_reconnects"),
+        Trigger("workers_earlier_claims"),
+        Other(
+            "claim functions that count missed jobs",
+            "not exists (select from functions where source !~ 'is_missed' and name in (
+               select prefix || suffix from unnest(array['claim', 'claim_messages']) prefix,
+                                            (select '_' || name from own union select '') s(suffix)))",
+        ),
+    ],
 ];
 
 impl Sign {

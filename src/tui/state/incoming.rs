@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::events::Tone;
 use super::{App, World};
 use crate::diagnosis::{Change, Facts, is_server_wide};
+use crate::export::reconnect_text;
 use crate::model::{Embedded, Intent, Link, LinkState, Listen, ListenState, Now, Sample, WorkerEvent};
-use crate::text::counted;
+use crate::text::{ago, counted};
 
 pub(super) fn on_link(world: &mut World, link: Link, now: Now) {
     let down_since = match &world.link {
@@ -101,6 +102,18 @@ pub(super) fn on_sample(world: &mut World, sample: Sample, now: Now) {
     let before =
         world.queue_or_insert(&sample.queue).add_sample(Arc::clone(&sample), now.mono, listens_since);
     log_expired(world, before.as_deref(), &sample, now);
+    log_reconnects(world, before.as_deref(), &sample, now);
+}
+
+/// Logs the reconnects that the sample before didn't have. Those from before the dashboard started get their age.
+fn log_reconnects(world: &mut World, before: Option<&Sample>, after: &Sample, now: Now) {
+    const LATE_S: f64 = 10.0;
+    let known = before.map_or(&[][..], |sample| &sample.clients.reconnects);
+    for event in after.clients.reconnects.iter().filter(|event| !known.contains(event)) {
+        let seconds = (after.taken_at - event.at).as_seconds_f64();
+        let when = if seconds > LATE_S { format!(" ({})", ago(seconds)) } else { String::new() };
+        world.log.push(now, Tone::Back, format!("{}: {}{when}", after.queue, reconnect_text(event)));
+    }
 }
 
 /// Logs a line when the first expired leases appear, and another when none are left.

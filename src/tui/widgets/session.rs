@@ -16,7 +16,7 @@ const MEANING: [(SessionMark, &str); 5] = [
     ),
     (
         SessionMark::ProbableListener,
-        "Its last statement was LISTEN. A listener in a transaction keeps the notification queue from shrinking.",
+        "It ran LISTEN. A listener in a transaction keeps the notification queue from shrinking.",
     ),
     (
         SessionMark::NotReading,

@@ -3,12 +3,12 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::reading::{format_reading, whole_seconds};
+use super::reading::{ReadingText, format_reading, whole_seconds};
 use crate::config::Thresholds;
 use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range, Verdict, find};
-use crate::model::Reading;
-use crate::text::{age, percent};
+use crate::model::{Reading, Trouble};
+use crate::text::{age, count, percent};
 use crate::tui::paint::{self, Piece, level_symbol, pieces_width};
 use crate::tui::{Role, Ui};
 
@@ -28,12 +28,72 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut pieces = Vec::new();
     // if the line doesn't fit, drop the limits, then shorten each name to one word
     for (has_limits, words) in [(true, usize::MAX), (false, usize::MAX), (false, 1)] {
-        pieces = vitals.iter().flat_map(|(level, v)| describe(ui, *level, v, has_limits, words)).collect();
+        let describe = |(level, figure): &(Level, &Figure)| {
+            stand_in(ui, figure, words).unwrap_or_else(|| describe(ui, *level, figure, has_limits, words))
+        };
+        pieces = vitals.iter().flat_map(describe).collect();
         if pieces_width(&pieces) <= usize::from(area.width) + 2 {
             break;
         }
     }
     paint::draw_line(buf, area.x, area.y, area.width, &pieces);
+}
+
+/// What pgwake can see of workers that don't report a vital sign. These figures have no limit.
+fn stand_in(ui: Ui<'_>, figure: &Figure, words: usize) -> Option<Vec<Piece>> {
+    let sample = ui.app.sample().filter(|sample| is_not_reported(&(figure.read)(sample)))?;
+    let pair = |name: &str, value: ReadingText| {
+        [ui.piece(format!(" {name} "), Role::Dim), ui.piece(format!("{} ", value.value), value.role)]
+    };
+    match figure.name {
+        "claim_success_rate" if sample.clients.claims.is_current() => {
+            let claims = &sample.clients.claims;
+            let names = match words {
+                1 => ["claims/s", "jobs/claim"],
+                _ => ["claims per second", "jobs per claim"],
+            };
+            let number = |n: &f64| format!("{n:.*}", usize::from(*n < 100.0));
+            let jobs = match claims.current()?.jobs_per_claim {
+                Some(jobs) => claims.map(|_| jobs),
+                None => Reading::default(),
+            };
+            let per_second = format_reading(ui, &claims.map(|claims| claims.per_second), number);
+            Some([pair(names[0], per_second), pair(names[1], format_reading(ui, &jobs, number))].concat())
+        }
+        "reconnect_recovery_seconds" => {
+            let number = |n: &i64| count(n.unsigned_abs());
+            Some(pair("reconnects", format_reading(ui, &sample.vitals.reconnects, number)).to_vec())
+        }
+        _ => None,
+    }
+}
+
+fn is_not_reported<T>(reading: &Reading<T>) -> bool {
+    matches!((reading.value(), reading.trouble()), (None, Some(Trouble::NotApplicable(_))))
+}
+
+/// Says at the bottom of `area` why figures about workers that don't report are unknown. Returns the rest.
+pub(in crate::tui) fn draw_reasons(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+    const MIN_HEIGHT: u16 = 12;
+    let Some(sample) = ui.app.sample().filter(|_| area.height >= MIN_HEIGHT) else { return area };
+    let (vitals, claims) = (&sample.vitals, &sample.clients.claims);
+    let is_silent = is_not_reported(&vitals.recovery_p95);
+    let reasons = [
+        ("claim success", vitals.claim_success.trouble()),
+        ("claims per second", claims.trouble().filter(|_| sample.workers.value().is_none())),
+        ("reconnects", vitals.reconnects.trouble()),
+    ];
+    let line = |(name, why): (&str, Option<&Trouble>)| match why {
+        Some(Trouble::NotApplicable(why)) if is_silent => Some(vec![
+            ui.piece(format!(" {name} "), Role::Dim),
+            ui.piece(format!("— {why}"), Role::Unknown),
+        ]),
+        _ => None,
+    };
+    let lines: Vec<Vec<Piece>> = reasons.into_iter().filter_map(line).collect();
+    let height = u16::try_from(lines.len()).unwrap_or(0);
+    paint::draw_lines(buf, Rect { y: area.bottom() - height, height, ..area }, &lines);
+    Rect { height: area.height - height, ..area }
 }
 
 /// ` ✔ oldest ready none ≤ 60s  `, or ` ▲ oldest ready 1m40s > 60s  `.
@@ -63,8 +123,8 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
     ]
 }
 
-/// The figure's warning limit. `pgwake check` has none for the claim success rate, whose finding tolerates harmless
-/// failures, so that figure uses the configured threshold.
+/// The figure's warning limit. `pgwake check` has none for the claim success rate, because its findings
+/// judge it, so that figure uses the configured threshold.
 fn limit(figure: &Figure, thresholds: &Thresholds) -> Range {
     let (warning, _) = (figure.limits)(thresholds);
     warning.unwrap_or_else(|| Range::at_least(thresholds.claim_success * 100.0))

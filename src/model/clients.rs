@@ -1,0 +1,76 @@
+//! What's known about the connections of a queue's workers: reconnects, claim statements and limits.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+use super::Reading;
+
+/// A worker lost a connection, and has a new one.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Reconnected {
+    /// The worker's name. For a seen reconnect, its application and address.
+    pub worker: String,
+    /// When it was back, by the server's clock.
+    pub at: DateTime<Utc>,
+    pub away_seconds: Option<f64>,
+    /// Whether `away_seconds` is only an upper bound, because nobody saw the connection end.
+    pub away_at_most: bool,
+    pub reason: Option<String>,
+    /// The worker didn't report this. A listening session ended, and another of the same client began.
+    pub seen: bool,
+}
+
+/// Figures of the statements that claim a queue's jobs, from `pg_stat_statements`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ClaimRates {
+    pub per_second: f64,
+    /// `None` without claims.
+    pub jobs_per_claim: Option<f64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LimitOf {
+    /// `max_connections` less the reserved slots.
+    Server,
+    Database(String),
+    /// A role that may work on the queue.
+    Role(String),
+}
+
+/// A limit on connections that's reached, so that the server refuses new ones.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConnectionLimit {
+    pub of: LimitOf,
+    pub used: u64,
+    pub limit: u64,
+    /// The application or role that has most of these connections, and their number.
+    pub most: Option<(String, u64)>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Clients {
+    /// Reconnects of the last ten minutes, in the order in which pgwake learned of them.
+    pub reconnects: Vec<Reconnected>,
+    /// Reconnects of listening sessions that pgwake has seen since it started.
+    pub seen_reconnects: Reading<u64>,
+    /// Read only for queues whose workers don't report.
+    pub claims: Reading<ClaimRates>,
+    /// Read only while jobs wait, or half of the server's connections are in use.
+    pub limits: Reading<Vec<ConnectionLimit>>,
+    /// The notification queue was empty in the sample before, so its entries may still be on their way.
+    pub is_usage_new: bool,
+}
+
+impl Clients {
+    /// Why a table of plain columns has no list of workers.
+    pub(crate) const NO_REPORTS: &str = "its workers don't report to pgwake";
+    pub(crate) const REPORTS_HIDDEN: &str = "no privilege to read pgwake.workers";
+
+    pub(crate) fn is_unread(&self) -> bool {
+        *self == Self::default()
+    }
+}

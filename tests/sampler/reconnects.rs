@@ -1,0 +1,164 @@
+//! Each reconnect of a worker is an event, and a count that can't be known isn't 0.
+
+use std::process::{Child, Command, Stdio};
+
+use serde_json::Value;
+use tokio_postgres::Client;
+
+use crate::exporter::{Exporter, value};
+use crate::pooler::Pooler;
+use crate::support::library::database_of;
+use crate::support::queue::{migrated, number, run};
+use crate::support::{DEADLINE, Db, connect, server, wait_until};
+use crate::watch::{Watch, terminate};
+
+struct Worker(Child);
+
+impl Worker {
+    async fn start(db: &Db, admin: &Client) -> Self {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_pgwake"));
+        command.args(["work", "--queue", "jobs", db.conninfo(), "--", "/bin/true"]).env_clear();
+        let worker = Self(command.stdin(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+        until_one(admin, "select count(*) from pgwake.workers").await;
+        worker
+    }
+}
+
+impl Drop for Worker {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+async fn until_one(admin: &Client, sql: &str) {
+    wait_until(sql, DEADLINE, async || (number(admin, sql).await == 1).then_some(())).await;
+}
+
+/// Ends the worker's sessions whose application_name matches, once it listens.
+async fn cut(admin: &Client, sessions: &str) {
+    let here = "from pg_stat_activity where datname = current_database() and application_name ~";
+    until_one(admin, &format!("select count(*) {here} '/listen' and query ~ 'listening_channels'")).await;
+    run(admin, &format!("select pg_terminate_backend(pid) {here} '/({sessions})'")).await;
+}
+
+fn events(json: &Value) -> &[Value] {
+    json["recent_reconnects"].as_array().unwrap()
+}
+
+async fn listener(conninfo: &str, statement: &str) -> Client {
+    let client = connect(&format!("{conninfo} application_name=mailer")).await;
+    run(&client, statement).await;
+    client
+}
+
+#[tokio::test]
+async fn each_outage_of_a_real_worker_is_one_event_with_its_reason() {
+    let db = migrated().await;
+    let admin = db.connect().await;
+    let _worker = Worker::start(&db, &admin).await;
+    let mut watch = Watch::start(db.conninfo()).await;
+    for (before, sessions) in ["listen|work", "listen", "work"].into_iter().enumerate() {
+        cut(&admin, sessions).await;
+        let json = watch.until(sessions, |json| events(json).len() > before).await;
+        assert_eq!(events(&json).len(), before + 1, "{json}");
+        assert_eq!(json["reconnects"]["value"], before + 1);
+        let event = &events(&json)[before];
+        assert_eq!(event["worker"], json["workers"][0]["name"]);
+        assert!(event["away_seconds"].as_f64().unwrap() > 0.0 && event["away_at_most"] == false, "{event}");
+        assert!(event["reason"].as_str().unwrap().starts_with("57P01"), "{event}");
+        // Outages within a second of each other count as one.
+        tokio::time::sleep(std::time::Duration::from_millis(1500)).await;
+    }
+    assert_eq!(watch.screen('7').matches("reconnected after").count(), 3);
+    let later = Watch::start(db.conninfo()).await;
+    assert_eq!(later.text().matches("reconnected after").count(), 3, "{}", later.text());
+}
+
+#[tokio::test]
+async fn a_schema_without_the_list_still_gives_events_and_no_false_zero() {
+    let db = migrated().await;
+    let admin = db.connect().await;
+    run(&admin, "select pgwake.claim('py'); alter table pgwake.workers drop column last_reconnects").await;
+    let mut watch = Watch::start(db.conninfo()).await;
+    let count = &watch.json()["reconnects"];
+    assert!(count["value"].is_null() && count["reason"].to_string().contains("pgwake migrate"), "{count}");
+    run(&admin, "delete from pgwake.workers").await;
+    let _worker = Worker::start(&db, &admin).await;
+    watch.pass().await;
+    cut(&admin, "listen").await;
+    let json = watch.until("an event", |json| events(json).len() == 1).await;
+    assert!(events(&json)[0]["away_seconds"].is_null(), "{json}");
+}
+
+#[tokio::test]
+async fn the_sql_functions_count_a_reconnect_but_not_a_second_session() {
+    let db = migrated().await;
+    let admin = db.connect().await;
+    let start = async || {
+        let client = listener(db.conninfo(), "listen pgwake_work").await;
+        run(&client, "select pgwake.claim('py')").await;
+        client
+    };
+    let (_pooled, mut client) = (start().await, start().await);
+    let mut watch = Watch::start(db.conninfo()).await;
+    assert_eq!(watch.json()["reconnects"]["value"], 0);
+    let exporter = Exporter::start(db.conninfo(), &["--profile", "jobs"]);
+    let total = |page: &str| value(page, r#"pgwake_worker_reconnects_total{queue="jobs"}"#);
+    exporter.until("it reads the report", |page| total(page) == Some(0.0)).await;
+    for n in 1..=12 {
+        terminate(&admin, client).await;
+        client = start().await;
+        watch.until("an event", |json| events(json).len() == n).await;
+    }
+    let json = watch.json();
+    assert_eq!(json["reconnects"]["value"], 12);
+    assert!(events(&json).iter().all(|e| e["worker"] == "py" && e["away_at_most"] == true), "{json}");
+    let page = exporter.until("it has counted", |page| total(page) >= Some(12.0)).await;
+    assert_eq!(total(&page), Some(12.0));
+    assert_eq!(number(&admin, "select jsonb_array_length(last_reconnects) from pgwake.workers").await, 10);
+}
+
+#[tokio::test]
+async fn a_replaced_listener_of_a_library_is_an_event_and_no_alert() {
+    let db = database_of("river").await;
+    let admin = db.connect().await;
+    run(&admin, "delete from river_job").await;
+    let mut watch = Watch::start(db.conninfo()).await;
+    assert_eq!(watch.json()["reconnects"]["reason"], "no session is known to listen");
+    for statement in ["listen cache_changes", r#"LISTEN "public.river_insert""#] {
+        let first = listener(db.conninfo(), statement).await;
+        watch.pass().await;
+        terminate(&admin, first).await;
+        let _second = listener(db.conninfo(), statement).await;
+        watch.pass().await;
+    }
+    let json = watch.json();
+    assert_eq!(events(&json).len(), 1, "{json}");
+    assert_eq!(
+        (&json["reconnects"]["value"], &json["reconnects"]["quality"]),
+        (&1.into(), &"at_least".into())
+    );
+    assert_eq!(json["diagnosis"]["name"], "healthy");
+    assert!(watch.screen('7').contains("mailer on the local socket reconnected within"));
+    assert!(watch.screen('1').contains("reconnects ≥1"), "{}", watch.screen('1'));
+}
+
+#[tokio::test]
+async fn a_pooler_or_a_missing_right_is_named_as_the_reason() {
+    let db = database_of("river").await;
+    let role = format!("tenant_{}", db.name);
+    let grant = format!("create role {role} login; grant pg_read_all_data to {role}");
+    run(&db.connect().await, &grant).await;
+    let _listener = listener(db.conninfo(), r#"listen "public.river_insert""#).await;
+    let pooler = Pooler::start(server(), "transaction").await;
+    for (conninfo, reason) in [
+        (pooler.conninfo(&db.name), "a pooler hides"),
+        (format!("{} user={role}", db.conninfo()), "grant pg_read_all_stats"),
+    ] {
+        let mut watch = Watch::start(&conninfo).await;
+        let count = &watch.json()["reconnects"];
+        assert!(count["value"].is_null() && count["reason"].to_string().contains(reason), "{count}");
+        assert!(watch.screen('4').contains(reason), "{}", watch.screen('4'));
+    }
+}
