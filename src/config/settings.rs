@@ -99,7 +99,7 @@ pub struct Sampling {
     /// Counting stops here, and the screen shows "at least".
     pub cap: i64,
     pub leases: i64,
-    /// `statement_timeout` of every query of the sampler. Its `lock_timeout` is a tenth of that.
+    /// `statement_timeout` of every query of the sampler. Its `lock_timeout` is a tenth of that, 20 to 50 ms.
     pub probe_timeout: Duration,
     /// Interval of the expensive queries: why jobs failed, sizes of tables and indexes.
     pub slow_interval: Duration,

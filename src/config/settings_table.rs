@@ -129,7 +129,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("sampling", "interval", "Pause between two samples.", sampling.interval, interval, show_time),
     row!("sampling", "cap", "Stop counting here, and show \"at least\".", sampling.cap, count, show),
     row!("sampling", "leases", "List at most this many leases.", sampling.leases, count, show),
-    row!("sampling", "probe_timeout", "Cancel a query that takes longer.", sampling.probe_timeout, |v| time(v, "10ms", "500ms"), show_time),
+    row!("sampling", "probe_timeout", "Cancel a query that takes longer, 10ms to 5s.", sampling.probe_timeout, |v| time(v, "10ms", "5s"), show_time),
     row!("sampling", "slow", "Interval between the expensive queries: why jobs failed, sizes of tables.", sampling.slow_interval, interval, show_time),
     row!("sampling", "by_type", "For the backlog by type, read at most this many jobs of each state.", sampling.by_type, count, show),
     row!("sampling", "budget", "Share of the time that sampling may take. Above it, the interval gets longer.", sampling.budget, share, show),

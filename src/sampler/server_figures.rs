@@ -80,7 +80,7 @@ pub(crate) async fn server(session: &Session) -> Result<(String, i32, bool), Err
 
 /// The lock timeout. It's short, so that one locked table doesn't hold up the figures of other queues.
 pub(super) fn lock_limit(probe: Duration) -> Duration {
-    (probe / 10).max(Duration::from_millis(20))
+    (probe / 10).clamp(Duration::from_millis(20), Duration::from_millis(50))
 }
 
 /// Runs pipelined statements. Also returns how many milliseconds the server worked on them, by its own clock. Network
