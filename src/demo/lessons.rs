@@ -16,7 +16,6 @@ use crate::queue::{self, StepReader};
 const WORKERS: usize = 3;
 /// How long to wait before concluding that something won't happen. Worker reports take half a second to arrive.
 const QUIET: Duration = Duration::from_secs(2);
-const PATIENCE: Duration = Duration::from_secs(20);
 /// The workers' fallback interval in the lesson about lost wake-ups.
 const SHORT_TIMER: Duration = Duration::from_secs(6);
 /// Notifications of 8 kB each, so that the notification queue visibly grows.
@@ -196,7 +195,7 @@ impl Stage<'_> {
 
     async fn wait_until(&mut self, is_true: impl Fn(&Self) -> bool) -> Result<bool, DemoError> {
         let began = Instant::now();
-        while began.elapsed() < PATIENCE {
+        while began.elapsed() < self.demo.worker_config.options.lesson_patience {
             let new = self.reader.read(&self.session).await?;
             self.steps.extend(new.into_iter().filter(|m| m.queue == "jobs"));
             if is_true(self) {

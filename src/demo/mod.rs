@@ -61,6 +61,8 @@ pub struct DemoOptions {
     pub doomed_life: Duration,
     /// How long a backend stays frozen. Long enough for heartbeats to detect the freeze.
     pub frozen_for: Duration,
+    /// How long a lesson waits for each thing that it expects.
+    pub lesson_patience: Duration,
     /// Receives notes, such as a crashed worker.
     pub sink: Option<Arc<dyn Sink>>,
 }
@@ -74,6 +76,7 @@ impl Default for DemoOptions {
             doomed_lease: Duration::from_secs(18),
             doomed_life: Duration::from_secs(50),
             frozen_for: Duration::from_secs(30),
+            lesson_patience: Duration::from_secs(20),
             sink: None,
         }
     }

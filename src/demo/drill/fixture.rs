@@ -58,6 +58,11 @@ impl<'a> Fixture<'a> {
         Ok(Self { worker, server, conninfo, session, queue, log, patience })
     }
 
+    /// Time that a scan and its claim may take on a busy machine.
+    pub(super) fn slack(&self) -> Duration {
+        (self.patience / 30).max(Duration::from_secs(2))
+    }
+
     /// Adds `n` jobs in one commit with a wake-up.
     pub(super) async fn enqueue(&self, n: usize) -> Result<(), DemoError> {
         self.queue.enqueue(&self.session, &jobs("drill", n)).await?;
@@ -104,13 +109,15 @@ impl<'a> Fixture<'a> {
         ask: impl AsyncFn() -> Result<T, Error>,
         reached: impl Fn(&T) -> bool,
     ) -> Result<T, DemoError> {
-        let end = Instant::now() + self.patience;
+        let began = Instant::now();
         loop {
             let answer = ask().await?;
-            if reached(&answer) || Instant::now() >= end {
+            if reached(&answer) || began.elapsed() >= self.patience {
                 return Ok(answer);
             }
-            sleep(Duration::from_millis(20)).await;
+            // A long wait polls less often, which leaves the processor to the worker.
+            sleep((began.elapsed() / 20).clamp(Duration::from_millis(20), Duration::from_millis(100)))
+                .await;
         }
     }
 

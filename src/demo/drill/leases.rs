@@ -12,17 +12,22 @@ use super::{DemoError, Report};
 use crate::config;
 use crate::queue::{self, EffectCount, NewJob, Tally};
 
-const LEASE: Duration = Duration::from_secs(2);
 const FALLBACK: Duration = Duration::from_secs(1);
 
-/// Settings with a short lease and fallback interval, so that abandoned jobs are reclaimed quickly.
+/// Settings with a short fallback interval, so that abandoned jobs are reclaimed quickly.
 fn successor() -> config::WorkerSettings {
-    config::WorkerSettings { lease: LEASE, fallback: FALLBACK, ..settings() }
+    config::WorkerSettings { fallback: FALLBACK, ..settings() }
+}
+
+/// Settings for a worker that will crash. Its lease is short, but can be renewed in time.
+fn doomed(fixture: &Fixture<'_>) -> config::WorkerSettings {
+    config::WorkerSettings { lease: fixture.slack(), ..successor() }
 }
 
 pub(super) async fn worker_killed(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
     enqueue_slow(fixture, 20).await?;
-    let mut process = Process::start(fixture, &["--lease", "2s"])?;
+    let lease = format!("{}s", doomed(fixture).lease.as_secs());
+    let mut process = Process::start(fixture, &["--lease", &lease])?;
     let running = fixture.wait_for_tally(|t| t.running >= 10).await?.running;
     process.kill().await?;
     let began = Instant::now();
@@ -57,7 +62,7 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
     // Use a separate log, because this drill runs the job twice concurrently on purpose.
     let log = HandlerLog::new(fixture.conninfo.clone());
     let hanging = DrillHandler { log: log.clone(), hang: Some(Hang::AtOnce), ..fixture.handler() };
-    let new_worker = fixture.start_worker(successor(), hanging);
+    let new_worker = fixture.start_worker(doomed(fixture), hanging);
     let taken = fixture.poll_until(async || Ok(log.count_running()), |n| *n == 1).await?;
     end.notify_one();
     let effects = async || queue::count_effects(&fixture.session).await;
@@ -97,7 +102,7 @@ pub(super) async fn poison(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
 pub(super) async fn outbox_crash(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
     fixture.enqueue(10).await?;
     let hanging = DrillHandler { hang: Some(Hang::AroundEffect), ..fixture.handler() };
-    let victim = fixture.start_worker(successor(), hanging);
+    let victim = fixture.start_worker(doomed(fixture), hanging);
     let effects = async || queue::count_effects(&fixture.session).await;
     let is_half = |e: &EffectCount| e.attempted >= 5 && fixture.log.count_running() == 10;
     let half = fixture.poll_until(effects, is_half).await?;

@@ -69,7 +69,7 @@ pub fn recovery_p95(reports: &[Report]) -> Option<f64> {
 pub struct DrillOptions<'a> {
     pub server: Options,
     pub worker: &'a dyn Worker,
-    /// Timeout for each wait in a drill.
+    /// Timeout for each wait in a drill. Above a minute, drills also allow more time for single steps.
     pub patience: Duration,
 }
 

@@ -84,13 +84,11 @@ async fn time_late_job(
 }
 
 const FALLBACK: Duration = Duration::from_secs(2);
-/// Time that a scan and its claim may take on a busy machine.
-const SLACK: Duration = Duration::from_secs(2);
 
 pub(super) async fn wakeups_lost(fixture: &Fixture<'_>) -> Result<Report, DemoError> {
     let worker = fixture
         .start_worker(config::WorkerSettings { fallback: FALLBACK, ..settings() }, fixture.handler());
-    let bound = FALLBACK + SLACK;
+    let bound = FALLBACK + fixture.slack();
     let oldest = Cell::new(0.0_f64);
     let tally = async || {
         let (age, _) = fixture.queue.oldest_ready(&fixture.session).await?;
@@ -102,7 +100,7 @@ pub(super) async fn wakeups_lost(fixture: &Fixture<'_>) -> Result<Report, DemoEr
         fixture.enqueue_quiet(10).await?;
         let began = Instant::now();
         // Give up eventually: a worker without a fallback scan would never find these jobs.
-        let given_up = || began.elapsed() > bound + SLACK;
+        let given_up = || began.elapsed() > bound + fixture.slack();
         fixture.poll_until(tally, |t| t.done == done || given_up()).await?;
         times.push(began.elapsed());
     }
@@ -126,7 +124,7 @@ pub(super) enum Cut {
 const IDLE_S: f64 = 0.3;
 
 pub(super) async fn cut_listener(fixture: &Fixture<'_>, cuts: &[Cut]) -> Result<Report, DemoError> {
-    let slow = DrillHandler { takes: Duration::from_millis(500), ..fixture.handler() };
+    let slow = DrillHandler { takes: fixture.slack() / 4, ..fixture.handler() };
     let worker = fixture.start_worker(settings(), slow);
     let mut report = Report::default();
     let mut done = 0;
