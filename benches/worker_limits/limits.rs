@@ -28,6 +28,9 @@ const fn ms(figure: &'static str, most: f64) -> Limit {
     at_most(figure, most, "ms")
 }
 
+/// Once the headline names a cause, the first run of `status` and of `check` names it, too.
+const FIRST_RUN: Limit = ms("runs of commands that miss it", 100.0);
+
 pub const SCENARIOS: &[Scenario] = &[
     scenario("worker", "the_four_scan_reasons", &[ms("job found after the fallback interval", 2_000.0)]),
     scenario("worker", "eager_mode", &[ms("eager scan after a wake-up", 400.0)]),
@@ -95,4 +98,91 @@ pub const SCENARIOS: &[Scenario] = &[
             ms("exit of the worker", 6_000.0),
         ],
     ),
+    scenario("demo", "every_worker_was_killed", &[ms("headline", 3_000.0), FIRST_RUN]),
+    scenario("demo", "no_worker_has_ever_run", &[ms("headline", 1_000.0), FIRST_RUN]),
+    scenario("demo", "due_rows_are_locked", &[ms("headline", 3_000.0), FIRST_RUN]),
+    scenario("demo", "the_table_is_locked", &[ms("headline", 2_000.0), FIRST_RUN]),
+    scenario("demo", "wake_ups_are_muted", &[ms("headline", 4_000.0), FIRST_RUN]),
+    scenario("demo", "a_foreign_listener_has_a_long_transaction", &[ms("headline", 7_000.0), FIRST_RUN]),
+    scenario("demo", "a_listener_that_ran_other", &[ms("headline", 32_000.0), FIRST_RUN]),
+    scenario(
+        "demo",
+        "the_notification_queue_is_full",
+        &[ms("headline", 3_000.0), FIRST_RUN, ms("the listener is named", 10_000.0)],
+    ),
+    scenario("demo", "a_listener_does_not_read", &[ms("headline", 6_000.0), FIRST_RUN]),
+    scenario("demo", "a_commit_waits_for_a_standby", &[ms("headline", 3_000.0), FIRST_RUN]),
+    scenario(
+        "demo",
+        "the_server_is_read_only",
+        &[ms("headline", 3_000.0), FIRST_RUN, ms("the change is noticed", 3_000.0)],
+    ),
+    scenario("demo", "workers_were_killed_and_their", &[ms("headline", 6_000.0), FIRST_RUN]),
+    scenario(
+        "demo",
+        "a_worker_crashed_with_half_hour_leases",
+        &[
+            ms("headline", 4_000.0),
+            FIRST_RUN,
+            ms("the alert fires", 6_000.0),
+            ms("healthy again", 10_000.0),
+        ],
+    ),
+    scenario("demo", "the_demos_listener_has_a_long_transaction", &[ms("headline", 7_000.0), FIRST_RUN]),
+    scenario(
+        "demo",
+        "an_old_snapshot_keeps_dead",
+        &[ms("headline", 3_000.0), FIRST_RUN, ms("healthy again", 60_000.0)],
+    ),
+    scenario("demo", "nobody_claims_one_type_of_job", &[ms("headline", 15_000.0), FIRST_RUN]),
+    scenario(
+        "demo",
+        "a_worker_sends_heartbeats_and_claims_nothing",
+        &[ms("headline", 60_000.0), FIRST_RUN],
+    ),
+    scenario("demo", "workers_of_a_library_do_not_hear_wake_ups", &[ms("headline", 15_000.0), FIRST_RUN]),
+    scenario("demo", "lessons::", &[ms("the lesson", 30_000.0)]),
+    scenario("demo", "late_commit_passes_with_network_latency", &[ms("recovery", 3_000.0)]),
+    scenario("demo", "wakeups_lost_catches_a_worker", &[ms("recovery", 4_000.0)]),
+    scenario("dashboard", "r_and_enter_release_an", &[ms("exit", 3_000.0)]),
+    scenario("dashboard", "w_starts_a_worker_that", &[ms("exit", 4_000.0)]),
+    scenario("dashboard", "a_lost_server_is_reported", &[ms("exit", 3_000.0)]),
+    scenario("dashboard", "signals_end_the_dashboard_gracefully", &[ms("exit", 3_000.0)]),
+    scenario("dashboard", "q_kills_commands_that_ignore", &[ms("exit", 8_000.0)]),
+    scenario("dashboard", "ctrl_z_gives_the_shell", &[ms("sessions end", 2_000.0)]),
+    scenario("dashboard", "a_worker_disconnects_on_suspend", &[ms("sessions end", 3_000.0)]),
+    scenario("dashboard", "sigtstp_suspends_the_dashboard_like", &[ms("sessions end", 2_000.0)]),
+    scenario("sampler", "a_waiting_alter_is_shown", &[ms("a pass", 2_000.0)]),
+    scenario(
+        "sampler",
+        "a_locked_table_does_not",
+        &[ms("the interval", 1_000.0), ms("the slow interval", 15_000.0)],
+    ),
+    scenario(
+        "sampler",
+        "network_latency_does_not_lengthen",
+        &[ms("the interval", 1_000.0), ms("the slow interval", 15_000.0), ms("a pass", 1_000.0)],
+    ),
+    scenario("sampler", "a_type_that_changes_is", &[ms("new counts", 3_000.0)]),
+    scenario("sampler", "causes_of_jobs_that_were", &[ms("new causes", 8_000.0)]),
+    scenario("sampler", "the_slow_sampler_answers_requests", &[ms("exit", 5_000.0)]),
+    scenario(
+        "sampler",
+        "a_hung_server_leaves_no",
+        &[ms("figures are stale", 10_000.0), ms("a scrape", 1_000.0), ms("exit", 2_000.0)],
+    ),
+    scenario(
+        "sampler",
+        "when_the_database_is_down",
+        &[ms("the loss is noticed", 10_000.0), ms("a scrape", 1_000.0)],
+    ),
+    scenario(
+        "sampler",
+        "misbehaving_clients_do_not_block",
+        &[ms("a scrape", 1_000.0), ms("endless headers are cut off", 8_000.0)],
+    ),
+    scenario("sampler", "a_signal_stops_the_exporter", &[ms("exit", 2_000.0)]),
+    scenario("commands", "a_server_that_stops_answering", &[ms("the checkup", 25_000.0)]),
+    scenario("offline", "a_client_that_stops_reading", &[ms("another client", 600.0)]),
+    scenario("offline", "fuzz::", &[ms("one input", 5_000.0)]),
 ];

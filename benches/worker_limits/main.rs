@@ -1,4 +1,4 @@
-//! Checks the time limits of the worker, of connections and of outages:
+//! Checks the time limits of the worker, connections, outages, the sampler and the dashboard:
 //! `cargo bench --bench worker_limits [-- WORD…]`. With words, it runs only the tests whose names have one.
 //!
 //! The scenarios are tests. This program runs them one at a time, at full size and without optimization, and compares
@@ -57,7 +57,7 @@ fn judge(limit: &Limit, worst: Option<f64>) -> bool {
 fn main() -> ExitCode {
     // cargo adds flags of its own
     let words: Vec<String> = std::env::args().skip(1).filter(|word| !word.starts_with('-')).collect();
-    let (mut limits, mut missed, mut failed) = (0, 0, 0);
+    let (mut limits, mut missed, mut failed, mut skipped) = (0, 0, 0, 0);
     for scenario in SCENARIOS {
         let name = format!("{} {}", scenario.folder, scenario.tests);
         if !words.is_empty() && !words.iter().any(|word| name.contains(word)) {
@@ -65,6 +65,11 @@ fn main() -> ExitCode {
         }
         println!("{name}");
         let run = Run::start(scenario);
+        if run.passed && run.worst("skipped").is_some() {
+            println!("  skipped: it needs a newer PostgreSQL");
+            skipped += 1;
+            continue;
+        }
         for limit in scenario.limits {
             limits += 1;
             missed += usize::from(!judge(limit, run.worst(limit.figure)));
@@ -74,7 +79,7 @@ fn main() -> ExitCode {
             println!("  FAILED  {}", run.output.trim());
         }
     }
-    if limits == 0 {
+    if limits + skipped == 0 {
         eprintln!("worker_limits: no test matches {words:?}; benches/worker_limits/limits.rs lists them");
         return ExitCode::from(2);
     }

@@ -8,7 +8,7 @@ use pgwake::demo::{Options, Server};
 
 /// A database with the schema, its queues marked as scratch.
 async fn scratch() -> Db {
-    let db = database().await;
+    let db = crate::support::queue::migrated().await;
     let ran = run(&["migrate", db.conninfo(), "--scratch"], &[], "");
     assert_eq!(ran.code, 0, "{ran:?}");
     db
@@ -122,13 +122,10 @@ fn config(name: &str, text: &str) -> String {
 
 #[tokio::test]
 async fn work_runs_the_configured_command_unless_flags_override_it() {
-    let db = database().await;
-    assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+    let db = crate::support::queue::migrated().await;
     let client = db.connect().await;
-    let file = config(
-        "command.toml",
-        "[worker]\ncommand = [\"sh\", \"-c\", 'exit $(($PGWAKE_JOB_ID + $1))', \"sh\", \"2\"]\njob_timeout = \"1s\"\n",
-    );
+    let command = "[worker]\ncommand = [\"sh\", \"-c\", 'exit $(($PGWAKE_JOB_ID + $1))', \"sh\", \"2\"]\n";
+    let file = config("command.toml", command);
     let work = |more: &[&str]| {
         let args = ["work", db.conninfo(), "--config", &file, "--until-empty"];
         run(&[&args, more].concat(), &[], "")
@@ -144,7 +141,8 @@ async fn work_runs_the_configured_command_unless_flags_override_it() {
     assert_eq!(work(&["--", "sh", "-c", "exit 4"]).code, 0);
     assert_eq!(error().await, "exit status 4");
     client.batch_execute(job).await.unwrap();
-    assert_eq!(work(&["--", "sleep", "60"]).code, 0);
+    config("command.toml", &format!("{command}job_timeout = \"1s\"\n"));
+    assert_eq!(work(&["--", "sleep", "600"]).code, 0);
     assert_eq!(error().await, "stopped at its deadline of 1s");
     client.batch_execute(job).await.unwrap();
     fails(&work(&["--handler", "noop"]), 1, &["not marked as scratch"]);

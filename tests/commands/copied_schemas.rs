@@ -87,8 +87,10 @@ async fn fresh() -> (Vec<String>, Option<String>) {
 #[tokio::test]
 async fn a_schema_only_dump_of_every_version_is_upgraded_to_a_fresh_schema() {
     let (expected, history) = fresh().await;
-    for version in 1..=migrations().len() {
-        let original = at_version(version).await;
+    let growing = database().await;
+    for (version, (_, text)) in (1..).zip(migrations()) {
+        by_hand(&growing.connect().await, &text).await.unwrap();
+        let original = crate::support::copy_of(&growing.name, crate::support::server()).await;
         let has_own_queues = version >= 9;
         if has_own_queues {
             sql(&original.connect().await, OWN_QUEUES).await;
@@ -250,7 +252,7 @@ async fn the_printed_sql_restores_the_rights_of_a_fresh_schema() {
 #[tokio::test]
 async fn upgrades_and_new_roles_neither_open_nor_close_functions() {
     // Roles belong to the whole server, and other tests create these, too.
-    let server = crate::checkup::server(&[("fsync", "off")]);
+    let server = crate::checkup::quick_server(&[]);
     let (original, db) = (database_on(&server).await, database_on(&server).await);
     apply_files(&original, 11).await;
     sql(&original.connect().await, OWN_QUEUES).await;

@@ -1,7 +1,7 @@
 //! `pgwake doctor` on problems that build up over time: dead rows, old workers, a newer schema, a filling notification
 //! queue.
 
-use crate::checkup::{Report, doctor, migrated_on, paste, plain_jobs, server};
+use crate::checkup::{Report, doctor, migrated_on, paste, plain_jobs, quick_server, server};
 use crate::support::queue::run as sql;
 use crate::support::{DEADLINE, database_on, wait_until};
 
@@ -16,7 +16,7 @@ async fn until(conninfo: &str, more: &[&str], check: &str) -> Report {
 
 #[tokio::test]
 async fn dead_rows_are_reported_and_the_suggested_vacuum_removes_them() {
-    let server = server(&[("autovacuum_naptime", "1h")]);
+    let server = quick_server(&[("autovacuum_naptime", "1h")]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
     {
@@ -37,7 +37,7 @@ async fn dead_rows_are_reported_and_the_suggested_vacuum_removes_them() {
 
 #[tokio::test]
 async fn a_large_table_without_retention_gets_the_advice_to_use_keep() {
-    let server = server(&[]);
+    let server = quick_server(&[]);
     let db = database_on(&server).await;
     let admin = db.connect().await;
     sql(&admin, &plain_jobs("timestamptz")).await;
@@ -74,7 +74,7 @@ async fn version_mismatches_and_a_per_row_trigger_are_reported() {
 
 #[tokio::test]
 async fn queues_that_share_a_channel_are_reported() {
-    let server = server(&[]);
+    let server = quick_server(&[]);
     let db = migrated_on(&server).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("shared.toml");
@@ -88,7 +88,7 @@ async fn queues_that_share_a_channel_are_reported() {
 
 #[tokio::test]
 async fn a_notification_queue_blocked_by_a_listener_is_reported() {
-    let server = server(&[]);
+    let server = quick_server(&[]);
     let db = migrated_on(&server).await;
     assert!(!doctor(db.conninfo(), &[]).has_trouble("notification queue"));
     let (held, noisy) = (db.connect().await, db.connect().await);

@@ -3,7 +3,7 @@
 use crate::program;
 use crate::support;
 use std::process::Command;
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use crate::certs::{Authority, Files, Issued, Wanted, chmod, openssl, self_signed};
 use crate::support::queue::{conninfo, run};
@@ -42,7 +42,9 @@ fn serve(shown: &Issued, client_authority: Option<&Authority>) -> Server {
         files.push(("clients.crt".to_owned(), authority.pem().into_bytes()));
     }
     let password = Some(PASSWORD.to_owned());
-    Server::start(Options { password, settings, files, ..Options::default() }).unwrap()
+    static CLUSTER: LazyLock<Server> = LazyLock::new(|| support::stopped_cluster(PASSWORD));
+    let copy_of = Some(CLUSTER.folder().to_owned());
+    Server::start(Options { password, settings, files, copy_of, ..Options::default() }).unwrap()
 }
 
 /// A server with a certificate for localhost and 127.0.0.1, which also takes client certificates.

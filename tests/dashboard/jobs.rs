@@ -2,13 +2,14 @@
 
 use crate::program;
 use crate::program::{Screen, run};
-use crate::support::{DEADLINE, Db, database, wait_until};
+use crate::support::queue::migrated;
+use crate::support::{DEADLINE, Db, wait_until};
 
 const WIDE: (u16, u16) = (120, 36);
 
 /// A scratch database: job 1 has failed for good, 2 is ready, 3 is due in an hour.
 async fn scene() -> Db {
-    let db = database().await;
+    let db = migrated().await;
     assert_eq!(run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
     assert_eq!(run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &"{}\n".repeat(3)).code, 0);
     change(

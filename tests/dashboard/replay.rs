@@ -72,15 +72,16 @@ const MOMENTS: [u64; 11] =
 
 /// Draws every screen at `now` in three sizes, some also with a row selected and a dialog open.
 fn looks(app: &App, now: Now) -> Vec<Buffer> {
+    let (light, dark) = (Theme::load("light").unwrap(), Theme::load("dark").unwrap());
     let mut out = Vec::new();
     for keys in ["1", "2", "3", "4", "5", "6", "7", "3j\n", "7jj\n", "1j?"] {
-        for (size, theme) in [((60, 18), "light"), ((120, 36), "dark"), ((200, 60), "dark")] {
+        for (size, theme) in [((60, 18), &light), ((120, 36), &dark), ((200, 60), &dark)] {
             let mut app = app.clone();
             for c in keys.chars() {
                 let key = if c == '\n' { Key::Enter } else { Key::Char(c) };
                 update(&mut app, Msg::Key(key), now);
             }
-            out.push(screenshot::screen(&mut app, size, now, &Theme::load(theme).unwrap()));
+            out.push(screenshot::screen(&mut app, size, now, theme));
         }
     }
     out
@@ -114,7 +115,7 @@ fn a_replay_draws_exactly_the_same_screens() {
     for i in (0..MOMENTS.len()).chain((0..MOMENTS.len()).rev()) {
         playback.go(&mut app, Duration::from_millis(MOMENTS[i]));
         let again = looks(&app, playback.now());
-        for (again, seen) in again.iter().zip(&seen[i]) {
+        for (again, seen) in again.iter().zip(&seen[i]).filter(|(again, seen)| again != seen) {
             let difference = seen.diff(again).into_iter().map(|(x, y, c)| (x, y, c.symbol().to_owned()));
             assert_eq!(difference.collect::<Vec<_>>(), [], "the screens of {} ms differ", MOMENTS[i]);
         }
@@ -248,7 +249,7 @@ fn a_replay_can_pause_and_seek_but_cannot_start_a_worker() {
     run.wait("REPLAY ▶ ×2");
     run.press(" ");
     run.wait("REPLAY paused");
-    run.press("\x1b[C\x1b[C\x1b[C\x1b[C");
+    run.press("\x1b[H\x1b[C\x1b[C\x1b[C\x1b[C");
     run.wait("0:40 of 4:58");
     run.press("\x1b[F");
     run.wait("REPLAY ended 4:58 of 4:58");

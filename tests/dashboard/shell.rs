@@ -6,8 +6,10 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::program::{LIMIT, Screen, run};
-use crate::support::{DEADLINE, Db, database, wait_until};
+use crate::program::{Screen, run};
+use crate::support::figures::report_time;
+use crate::support::queue::migrated;
+use crate::support::{DEADLINE, Db, wait_until};
 
 const WIDE: (u16, u16) = (120, 36);
 
@@ -24,7 +26,7 @@ struct Job {
 
 impl Job {
     async fn start(name: &str, args: &str) -> Self {
-        let db = database().await;
+        let db = migrated().await;
         assert_eq!(run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
         let folder =
             PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("job-{name}-{}", std::process::id()));
@@ -67,6 +69,15 @@ async fn gone(db: &Db) {
         .await;
 }
 
+/// Waits until a suspended pgwake has no session of these kinds.
+async fn disconnects(db: &Db, kinds: &[&str]) {
+    let began = Instant::now();
+    for kind in kinds {
+        wait_until(kind, DEADLINE, async || sessions(db, kind).await.is_empty().then_some(())).await;
+    }
+    report_time("sessions end", began.elapsed());
+}
+
 fn times(raw: &[u8], needle: &[u8]) -> usize {
     raw.windows(needle.len()).filter(|w| *w == needle).count()
 }
@@ -80,10 +91,7 @@ async fn ctrl_z_gives_the_shell_a_sane_terminal_and_leaves_no_listener() {
     job.screen.wait_for("STOPPED");
     assert!(!job.screen.is_alternate());
     assert_eq!(job.stty("before"), job.stty("stopped"));
-    wait_until("the listener is gone", Duration::from_secs(2), async || {
-        sessions(&job.db, "listen").await.is_empty().then_some(())
-    })
-    .await;
+    disconnects(&job.db, &["listen"]).await;
     // Resize the terminal before pgwake resumes.
     job.screen.resize(100, 30);
     job.screen.press("\n");
@@ -113,11 +121,7 @@ async fn a_worker_disconnects_on_suspend_and_scans_on_resume() {
     job.screen.wait_for("● worker on jobs");
     job.screen.press("\u{1a}");
     job.screen.wait_for("STOPPED");
-    wait_until("the worker is gone", Duration::from_secs(3), async || {
-        (sessions(&job.db, "work").await.is_empty() && sessions(&job.db, "listen").await.is_empty())
-            .then_some(())
-    })
-    .await;
+    disconnects(&job.db, &["work", "listen"]).await;
     assert_eq!(run(&["enqueue", "mail", "-", "-d", job.db.conninfo()], &[], &"{}\n".repeat(5)).code, 0);
     job.screen.press("\n");
     let client = job.db.connect().await;
@@ -141,10 +145,7 @@ async fn sigtstp_suspends_the_dashboard_like_ctrl_z() {
     job.screen.wait_for("STOPPED");
     assert!(!job.screen.is_alternate());
     assert_eq!(job.stty("before"), job.stty("stopped"));
-    wait_until("the listener is gone", Duration::from_secs(2), async || {
-        sessions(&job.db, "listen").await.is_empty().then_some(())
-    })
-    .await;
+    disconnects(&job.db, &["listen"]).await;
     job.screen.press("\n");
     job.screen.wait_for("Waiting jobs");
     job.screen.press("q");
@@ -193,6 +194,10 @@ async fn a_closed_terminal_ends_the_dashboard_and_releases_its_leases() {
 #[tokio::test(flavor = "multi_thread")]
 async fn two_hundred_resizes_do_not_affect_the_sessions() {
     let mut job = Job::start("resize", "").await;
+    wait_until("both samplers", DEADLINE, async || {
+        (sessions(&job.db, "stats").await.len() == 2).then_some(())
+    })
+    .await;
     let before = (sessions(&job.db, "listen").await, sessions(&job.db, "stats").await);
     for i in 0..200u16 {
         job.screen.resize(1 + i * 37 % 240, 1 + i * 23 % 80);
@@ -235,8 +240,7 @@ fn tour(screen: &mut Screen) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_color_disables_colours_and_the_c_locale_forces_ascii() {
-    let db = database().await;
-    assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+    let db = migrated().await;
     let client = db.connect().await;
     let sql = "insert into pgwake.jobs (job_type, status, locked_by, locked_until, lease_token, attempts)
                values ('메일', 'running', '担当者-東京', now() + interval '1 hour', gen_random_uuid(), 1)";
@@ -262,8 +266,7 @@ async fn no_color_disables_colours_and_the_c_locale_forces_ascii() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_idle_dashboard_writes_little_and_never_clears_the_screen() {
-    let db = database().await;
-    assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+    let db = migrated().await;
     let screen = Screen::start(&[db.conninfo()], &[], (80, 24));
     screen.wait_for("● listening");
     let (began, before) = (Instant::now(), screen.raw().len());
@@ -274,13 +277,11 @@ async fn an_idle_dashboard_writes_little_and_never_clears_the_screen() {
     println!("idle: {a_second:.0} bytes a second at 80x24");
     assert!(a_second < 2048.0, "{a_second}");
     assert_eq!(times(&screen.raw(), b"\x1b[2J"), 0);
-    assert!(began.elapsed() < LIMIT);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_mouse_is_captured_on_request_and_released_on_exit() {
-    let db = database().await;
-    assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+    let db = migrated().await;
     let client = db.connect().await;
     let sql = "insert into pgwake.jobs (job_type, status, locked_by, locked_until, lease_token, attempts)
                select 'mail', 'running', 'worker', now() + i * interval '1 hour', gen_random_uuid(), 1
@@ -306,8 +307,7 @@ async fn the_mouse_is_captured_on_request_and_released_on_exit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_config_file_sets_keys_and_a_labelled_read_only_target() {
-    let db = database().await;
-    assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+    let db = migrated().await;
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("target-{}", std::process::id()));
     fs::create_dir_all(folder.join("themes")).unwrap();
     fs::write(folder.join("themes/mine.toml"), "name = \"mine\"\ninherits = \"nord\"").unwrap();

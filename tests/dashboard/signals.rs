@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::program::{Screen, run};
-use crate::support::{DEADLINE, Db, database, wait_until};
+use crate::support::queue::migrated;
+use crate::support::{DEADLINE, Db, wait_until};
 use tokio_postgres::Client;
 
 const WIDE: (u16, u16) = (120, 36);
@@ -23,8 +24,7 @@ struct Scene {
 
 impl Scene {
     async fn new(name: &str) -> Self {
-        let db = database().await;
-        assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+        let db = migrated().await;
         let folder =
             PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&folder);
@@ -229,16 +229,19 @@ async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_timed_out_command_can_clean_up_even_if_it_floods_stderr() {
     let scene = Scene::new("deadline").await;
-    scene
-        .sql
-        .batch_execute("insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)")
-        .await
-        .unwrap();
     let script = scene.folder.join("tidy.sh");
-    let args = ["work", scene.db.conninfo(), "--profile", "jobs", "--until-empty", "--job-timeout", "1s"];
-    let command = ["--", "sh", script.to_str().unwrap()];
-    let ran = run(&[&args[..], &command].concat(), &[("D", scene.folder.to_str().unwrap())], "");
-    assert_eq!(ran.code, 0, "{ran:?}");
+    // On a busy machine, the shortest timeout may come before the command has set its trap.
+    for timeout in ["1s", "5s", "25s"] {
+        let add = "insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)";
+        scene.sql.batch_execute(add).await.unwrap();
+        let args = ["work", scene.db.conninfo(), "--profile", "jobs", "--until-empty"];
+        let command = ["--job-timeout", timeout, "--", "sh", script.to_str().unwrap()];
+        let ran = run(&[&args[..], &command].concat(), &[("D", scene.folder.to_str().unwrap())], "");
+        assert_eq!(ran.code, 0, "{ran:?}");
+        if scene.folder.join("began").exists() {
+            break;
+        }
+    }
     assert!(scene.folder.join("tidy").exists());
 }
 

@@ -4,6 +4,7 @@
 
 #[allow(dead_code)]
 use crate::fixtures;
+use crate::program::LIMIT;
 use std::io::{Read, Write};
 use std::num::NonZero;
 use std::sync::{Arc, Condvar, Mutex};
@@ -14,9 +15,6 @@ use pgwake::model::*;
 use pgwake::sampler::EventBuffer;
 use pgwake::tui::terminal::Colours;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
-
-/// Time limit for every wait. A passing test never reaches it.
-const LIMIT: Duration = Duration::from_secs(20);
 
 /// The environment variable that selects how the program under test behaves.
 const MODE: &str = "PGWAKE_TEST_SCREEN";

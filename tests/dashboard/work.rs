@@ -4,10 +4,11 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
 
 use crate::program::{Screen, run};
-use crate::support::{DEADLINE, Db, database, wait_until};
+use crate::support::figures::report_time;
+use crate::support::queue::migrated;
+use crate::support::{DEADLINE, Db, wait_until};
 
 const WIDE: (u16, u16) = (120, 36);
 
@@ -21,8 +22,7 @@ struct Scene {
 impl Scene {
     /// The command runs `script` with `sh`. In the script, `$D` is the test's folder.
     async fn new(name: &str, script: &str) -> Self {
-        let db = database().await;
-        assert_eq!(run(&["migrate", db.conninfo()], &[], "").code, 0);
+        let db = migrated().await;
         assert_eq!(run(&["enqueue", "mail", "-d", db.conninfo()], &[], "").code, 0);
         let folder =
             PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("dash-{name}-{}", std::process::id()));
@@ -152,7 +152,7 @@ async fn q_kills_commands_that_ignore_sigterm_and_releases_their_leases() {
     screen.press("q");
     let (code, took) = screen.end();
     assert_eq!(code, 0);
-    assert!(took < Duration::from_secs(8), "{took:?}");
+    report_time("exit", took);
     screen.wait_given_back();
     assert_eq!(alive(&pids), Vec::<&String>::new());
     assert_eq!((scene.number(RUNNING).await, scene.number(READY).await), (0, 1));

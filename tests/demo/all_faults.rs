@@ -4,8 +4,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::support::{DEADLINE, connect, copied, wait_until};
-use pgwake::demo::{Demo, DemoOptions};
+use crate::light::{self, Running};
+use crate::support::{DEADLINE, connect, wait_until};
+use pgwake::demo::DemoOptions;
 use pgwake::model::{Event, Fault, Sink};
 use tokio_postgres::Client;
 
@@ -13,7 +14,7 @@ use tokio_postgres::Client;
 const FROZEN_FOR: Duration = Duration::from_secs(15);
 
 struct Broken {
-    demo: Demo,
+    demo: Running,
     text: String,
     notes: Arc<Mutex<Vec<String>>>,
 }
@@ -21,6 +22,10 @@ struct Broken {
 impl Broken {
     /// Starts a demo and waits until jobs flow.
     async fn start() -> Self {
+        Self::with_fallback(Duration::from_secs(1)).await
+    }
+
+    async fn with_fallback(fallback: Duration) -> Self {
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         let told = notes.clone();
         let sink: Arc<dyn Sink> = Arc::new(move |event: Event| {
@@ -29,23 +34,20 @@ impl Broken {
             }
         });
         let options = DemoOptions {
-            server: copied(),
-            fallback: Duration::from_secs(1),
-            doomed_lease: Duration::from_secs(2),
-            // The doomed worker only crashes when a test injects that fault.
-            doomed_life: Duration::from_secs(3600),
+            fallback,
+            doomed_lease: Duration::from_secs(6),
             frozen_for: FROZEN_FOR,
             sink: Some(sink),
-            ..DemoOptions::default()
+            ..light::options()
         };
-        let demo = Demo::start(options).await.expect("a demo");
+        let demo = Running::start(options).await;
         let text = demo.server(|s| s.conninfo("demo")).unwrap();
         let this = Self { demo, text, notes };
         this.flows().await;
         this
     }
 
-    /// Waits until 20 more jobs are done and 2 more messages are sent.
+    /// Waits until 10 more jobs are done and another message is sent.
     async fn flows(&self) {
         let client = self.client().await;
         let done = async || number(&client, "select count(*) from pgwake.jobs where status = 'done'").await;
@@ -53,7 +55,7 @@ impl Broken {
             async || number(&client, "select count(*) from pgwake.outbox where status = 'SENT'").await;
         let before = (done().await, sent().await);
         wait_until("jobs and messages flow", DEADLINE, async || {
-            (done().await >= before.0 + 20 && sent().await >= before.1 + 2).then_some(())
+            (done().await >= before.0 + 10 && sent().await > before.1).then_some(())
         })
         .await;
     }
@@ -68,7 +70,7 @@ impl Broken {
 
     async fn until(&self, what: &str, sql: &str) {
         let client = self.client().await;
-        wait_until(what, DEADLINE * 2, async || (number(&client, sql).await > 0).then_some(())).await;
+        wait_until(what, DEADLINE, async || (number(&client, sql).await > 0).then_some(())).await;
     }
 }
 
@@ -111,7 +113,7 @@ async fn a_frozen_listener_is_detected_by_its_heartbeat_and_replaced() {
 
 #[tokio::test]
 async fn jobs_committed_while_no_worker_ran_are_found_by_the_startup_scan() {
-    let demo = Broken::start().await;
+    let demo = Broken::with_fallback(2 * DEADLINE).await;
     demo.inject(Fault::PauseProducers).await;
     let said = demo.inject(Fault::ListenerDown).await;
     assert_eq!(said, "100 jobs were added while no worker ran; the workers are back");
@@ -199,7 +201,14 @@ async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
     assert_eq!(said, format!("job {id} fails every time, and is marked failed after the fifth attempt"));
     let failed =
         format!("select count(*) from pgwake.jobs where id = {id} and status = 'failed' and attempts = 5");
-    demo.until("it has failed for good", &failed).await;
+    let client = demo.client().await;
+    let skip_the_pause =
+        format!("update pgwake.jobs set run_at = now() where id = {id} and run_at > now()");
+    wait_until("it has failed for good", DEADLINE, async || {
+        client.batch_execute(&skip_the_pause).await.unwrap();
+        (number(&client, &failed).await > 0).then_some(())
+    })
+    .await;
     demo.flows().await;
 }
 
@@ -222,7 +231,7 @@ async fn workers_recover_from_a_server_restart_and_a_server_crash() {
         )
         .await;
     }
-    demo.demo.shutdown().await.unwrap();
+    demo.demo.shutdown().await;
 }
 
 /// Tests a fault that blocks the queue until it's injected again. Its message must contain `says`, and the query

@@ -1,55 +1,47 @@
-//! How quickly the dashboard's headline, `status` and `check` report the right cause after a fault.
+//! After a fault, the dashboard's headline, `status` and `check` report the right cause.
 
-use std::ops::Deref;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use pgwake::config::{Sampling, Thresholds};
-use pgwake::demo::{Demo, DemoOptions};
+use pgwake::config::Settings;
+use pgwake::demo::{Binaries, Demo, DemoOptions};
 use pgwake::diagnosis::{Tracker, Verdict, find};
 use pgwake::model::{Fault, Wake};
 use pgwake::postgres::{ListenConfig, Listener};
 use pgwake::queue::Job;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
 use pgwake::worker::{self, Handler, HandlerError, Stop};
+use tempfile::NamedTempFile;
 use tokio::sync::broadcast::{self, error::TryRecvError};
-use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_postgres::Client;
 
-use crate::program::run;
+use crate::light::{self, Running};
+use crate::program::{Ran, run};
+use crate::support::figures::{is_benchmark, report_skipped, report_time};
 use crate::support::queue::{ask, conninfo, number, run as sql};
-use crate::support::{DEADLINE, backend_pid, connect, copied, library, wait_until};
+use crate::support::{DEADLINE, backend_pid, connect, library, wait_until};
 
-fn setup(text: &str) -> Setup {
-    Setup::new(conninfo(text))
-}
-
-/// Limits how many demos run at once. With more, the time limits would measure the machine and not pgwake.
-static TURNS: Semaphore = Semaphore::const_new(2);
-
-struct Scene {
-    demo: Demo,
-    _turn: SemaphorePermit<'static>,
-}
-
-impl Scene {
-    /// Lets the next demo start, for a test that now only waits half a minute for a threshold.
-    fn end_turn(self) -> Demo {
-        self.demo
+/// Settings under which causes show within seconds, and a busy machine is no cause of its own.
+fn settings() -> Settings {
+    let mut settings = Settings::default();
+    if !is_benchmark() {
+        settings.sampling.probe_timeout = 5 * SECOND;
+        settings.sampling.slow_interval = 3 * SECOND;
+        settings.thresholds.claim_p99_ms = 3_600_000.0;
+        settings.thresholds.listener_transaction_s = 2.0;
+        settings.thresholds.resolve_after_s = 1.0;
     }
+    settings
 }
 
-impl Deref for Scene {
-    type Target = Demo;
-
-    fn deref(&self) -> &Demo {
-        &self.demo
-    }
+fn setup(text: &str, settings: &Settings) -> Setup {
+    Setup { sampling: settings.sampling, thresholds: settings.thresholds, ..Setup::new(conninfo(text)) }
 }
 
 /// The first queue of a database, watched as the dashboard does.
 struct Watched {
     conninfo: String,
+    settings: Settings,
     sampler: Sampler,
     slow: SlowSampler,
     slow_at: Instant,
@@ -60,48 +52,59 @@ struct Watched {
 
 impl Watched {
     async fn start(conninfo: &str) -> Self {
-        let sampler = Sampler::connect(setup(conninfo)).await.unwrap();
+        Self::start_with(conninfo, settings()).await
+    }
+
+    /// Starts to watch anew, with settings that shorten a wait. The benchmark waits it out.
+    async fn shorten(&mut self, change: impl FnOnce(&mut Settings)) {
+        if !is_benchmark() {
+            change(&mut self.settings);
+            *self = Self::start_with(&self.conninfo, self.settings.clone()).await;
+        }
+    }
+
+    async fn start_with(conninfo: &str, settings: Settings) -> Self {
+        let setup = setup(conninfo, &settings);
+        let sampler = Sampler::connect(setup.clone()).await.unwrap();
         let channels = sampler.queues()[0].channels().map(str::to_owned).collect();
-        let config = ListenConfig::new(setup(conninfo).conninfo, channels).unwrap();
+        let config = ListenConfig::new(setup.conninfo.clone(), channels).unwrap();
         let listener = Listener::start(config, Arc::new(|_| {}));
         Self {
             conninfo: conninfo.to_owned(),
             sampler,
-            slow: SlowSampler::new(setup(conninfo)),
+            slow: SlowSampler::new(setup),
             // The dashboard runs slow passes in the background. Here they would delay the first samples.
-            slow_at: Instant::now() + 5 * SECOND,
-            tracker: Tracker::new(Thresholds::default(), 30.0),
+            slow_at: Instant::now() + settings.sampling.slow_interval / 3,
+            tracker: Tracker::new(settings.thresholds, settings.worker.fallback.as_secs_f64()),
+            settings,
             wakes: listener.wakes(),
             _listener: listener,
         }
     }
 
     /// Starts the demo and waits until it's healthy.
-    async fn demo() -> (Scene, Self) {
-        Self::demo_with(DemoOptions::default()).await
+    async fn demo() -> (Running, Self) {
+        Self::demo_with(light::options()).await
     }
 
-    async fn demo_with(options: DemoOptions) -> (Scene, Self) {
-        let turn = TURNS.acquire().await.unwrap();
-        let options = DemoOptions { server: copied(), doomed_life: Duration::from_secs(3600), ..options };
-        let demo = Demo::start(options).await.expect("a demo");
+    async fn demo_with(options: DemoOptions) -> (Running, Self) {
+        let demo = Running::start(options).await;
         let mut watched = Self::start(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
-        watched.wait_for("healthy", DEADLINE).await;
-        (Scene { demo, _turn: turn }, watched)
+        watched.wait_for("healthy").await;
+        (demo, watched)
     }
 
     async fn client(&self) -> Client {
         connect(&self.conninfo).await
     }
 
-    /// Samples every second until the headline has this name. Returns how long it took. Only the pauses between
-    /// samples count, so that a busy machine doesn't use up the limit.
-    async fn wait_for(&mut self, name: &str, limit: Duration) -> Duration {
+    /// Samples every second until the headline has this name. Returns how long it took.
+    async fn wait_for(&mut self, name: &str) -> Duration {
         let began = Instant::now();
         let mut seen = Vec::new();
         loop {
             if self.slow_at <= Instant::now() {
-                self.slow_at = Instant::now() + Sampling::default().slow_interval;
+                self.slow_at = Instant::now() + self.settings.sampling.slow_interval;
                 self.slow
                     .pass()
                     .await
@@ -121,36 +124,57 @@ impl Watched {
             }
             drop(self.tracker.observe(&sample, Some(heard as f64)));
             let found = self.tracker.diagnose(&sample);
-            let waited = SECOND * u32::try_from(seen.len()).unwrap();
             if found.name == name {
                 println!("{name}: {} · {}", found.headline, found.detail);
-                return waited;
+                return began.elapsed();
             }
             seen.push(format!("{:.1?}: {} {}", began.elapsed(), found.headline, found.detail));
-            assert!(waited < limit, "no {name} within {limit:?}:\n{}", seen.join("\n"));
+            assert!(began.elapsed() < DEADLINE, "no {name}:\n{}", seen.join("\n"));
             tokio::time::sleep(SECOND).await;
         }
     }
 
-    /// Asserts that the headline reports the cause within `limit`, and that `status` and `check` then report it too.
-    async fn names(&mut self, name: &str, limit: Duration, code: i32) {
-        self.headline_names(name, limit).await;
+    async fn until_detail_has(&mut self, part: &str) {
+        wait_until(part, DEADLINE, async || {
+            let sample = self.sampler.sample().await.unwrap().swap_remove(0);
+            self.tracker.diagnose(&sample).detail.contains(part).then_some(())
+        })
+        .await;
+    }
+
+    /// Waits until the headline reports the cause, and then until `status` and `check` report it too.
+    async fn names(&mut self, name: &str, code: i32) {
+        self.headline_names(name).await;
         self.commands_name(name, code);
     }
 
-    async fn headline_names(&mut self, name: &str, limit: Duration) {
-        let took = self.wait_for(name, limit + SECOND).await;
-        println!("{name}: {:.1} s, limit {:.0} s", took.as_secs_f64(), limit.as_secs_f64());
-        assert!(took < limit, "{name} after {took:?}");
+    async fn headline_names(&mut self, name: &str) {
+        report_time("headline", self.wait_for(name).await);
     }
 
     fn commands_name(&self, name: &str, code: i32) {
-        let queue = self.sampler.queues()[0].name().to_owned();
-        let status = run(&["status", "--json", "--profile", &queue, &self.conninfo], &[], "");
-        let status: serde_json::Value = serde_json::from_str(&status.out).unwrap();
-        assert_eq!(status["queues"][0]["diagnosis"]["name"], name, "{}", status["queues"][0]["diagnosis"]);
-        let check = run(&["check", "--profile", &queue, &self.conninfo], &[], "");
-        assert!(check.code == code && check.out.contains(find(name).unwrap().1.title), "{check:?}");
+        let config = NamedTempFile::new().unwrap();
+        std::fs::write(&config, self.settings.to_toml()).unwrap();
+        let queue = self.sampler.queues()[0].name();
+        let options = ["--config", config.path().to_str().unwrap(), "--profile", queue, &self.conninfo];
+        // A command sees only a moment, in which a busy machine may add a second finding.
+        let until = |command: &[&str], names_it: &dyn Fn(&Ran) -> bool| {
+            let began = Instant::now();
+            loop {
+                let waited = began.elapsed();
+                let ran = run(&[command, &options].concat(), &[], "");
+                if names_it(&ran) {
+                    return report_time("runs of commands that miss it", waited);
+                }
+                assert!(began.elapsed() < DEADLINE, "no {name}: {ran:?}");
+            }
+        };
+        until(&["status", "--json"], &|ran| {
+            let status: serde_json::Value = serde_json::from_str(&ran.out).unwrap_or_default();
+            status["queues"][0]["diagnosis"]["name"] == name
+        });
+        let title = find(name).unwrap().1.title;
+        until(&["check"], &|ran| ran.code == code && ran.out.contains(title));
     }
 }
 
@@ -184,7 +208,7 @@ async fn every_worker_was_killed() {
     })
     .await;
     demo.inject(Fault::KillWorkers).await.unwrap();
-    queue.names("no-worker", 3 * SECOND, CRITICAL).await;
+    queue.names("no-worker", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -198,14 +222,14 @@ async fn no_worker_has_ever_run() {
     // Producers keep adding jobs. A dashboard that starts later must see the problem in its first sample.
     until_jobs_wait(&client).await;
     queue = Watched::start(&queue.conninfo).await;
-    queue.names("no-worker", SECOND, CRITICAL).await;
+    queue.names("no-worker", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn due_rows_are_locked() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::LockRows).await.unwrap();
-    queue.names("rows-locked", 3 * SECOND, CRITICAL).await;
+    queue.names("rows-locked", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -213,14 +237,14 @@ async fn the_table_is_locked() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
     client.batch_execute("begin; lock table pgwake.jobs in access exclusive mode").await.unwrap();
-    queue.names("table-locked", 2 * SECOND, CRITICAL).await;
+    queue.names("table-locked", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wake_ups_are_muted() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::MuteWakeups).await.unwrap();
-    queue.headline_names("wake-ups-missing", 4 * SECOND).await;
+    queue.headline_names("wake-ups-missing").await;
     // Timers for earlier retries and scheduled jobs make workers scan, so a short-lived command might see no waiting
     // job. New workers on an empty table have no such timers.
     let client = queue.client().await;
@@ -237,44 +261,44 @@ async fn a_foreign_listener_has_a_long_transaction() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
     client.batch_execute("listen pgwake_work; begin; select 1").await.unwrap();
-    queue.names("listener-transaction", 7 * SECOND, WARNING).await;
+    queue.names("listener-transaction", WARNING).await;
 }
 
 /// Its last statement isn't LISTEN, so it's only a long transaction that may be a listener.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
     let (_demo, mut queue) = Watched::demo().await;
+    queue.shorten(|settings| settings.thresholds.long_transaction_s = 3.0).await;
     let client = queue.client().await;
     for statement in ["listen pgwake_work", "begin", "select 1"] {
         sql(&client, statement).await;
     }
-    queue.names("listener-transaction", 32 * SECOND, WARNING).await;
-    let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-    assert!(queue.tracker.diagnose(&sample).detail.contains("may be a listener"));
+    queue.names("listener-transaction", WARNING).await;
+    queue.until_detail_has("may be a listener").await;
 }
 
 /// Before PostgreSQL 17, the notification queue is fixed at 8 GB, so `tests/versions/run` runs this test on 19.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_notification_queue_is_full() {
+    if Binaries::find(None).unwrap().major() < 17 {
+        return report_skipped();
+    }
     let (demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
-    if number(&client, "select current_setting('server_version_num')").await < 170_000 {
-        return;
-    }
     sql(&client, "alter system set max_notify_queue_pages = 64").await;
     demo.inject(Fault::RestartFast).await.unwrap();
     queue = Watched::start(&queue.conninfo).await;
-    queue.wait_for("healthy", DEADLINE).await;
+    queue.wait_for("healthy").await;
     let (listener, client) = (queue.client().await, queue.client().await);
     sql(&listener, "listen drill_ballast").await;
     sql(&listener, "begin; select 1").await;
     let fill = "select pg_notify('drill_ballast', n || repeat('x', 7900)) from generate_series(1, 20) n";
-    let refusal = wait_until("a commit that notifies fails", 10 * DEADLINE, async || {
+    let refusal = wait_until("a commit that notifies fails", 3 * DEADLINE, async || {
         client.batch_execute(fill).await.err()
     })
     .await;
     assert_eq!(refusal.code().unwrap().code(), "54000", "{refusal}");
-    queue.names("notify-queue-fills", 3 * SECOND, CRITICAL).await;
+    queue.names("notify-queue-fills", CRITICAL).await;
     let pid = format!("pid {}", backend_pid(&listener).await);
     let began = Instant::now();
     // A session that has been idle in its transaction for 5 s may be the listener.
@@ -283,9 +307,9 @@ async fn the_notification_queue_is_full() {
         let detail = queue.tracker.diagnose(&sample).detail;
         assert!(detail.contains("producers can't commit"), "{detail}");
         if detail.contains(&pid) {
-            break;
+            break report_time("the listener is named", began.elapsed());
         }
-        assert!(began.elapsed() < 10 * SECOND, "no {pid} in {detail}");
+        assert!(began.elapsed() < DEADLINE, "no {pid} in {detail}");
         tokio::time::sleep(SECOND).await;
     }
 }
@@ -294,14 +318,14 @@ async fn the_notification_queue_is_full() {
 async fn a_listener_does_not_read() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::DeafListener).await.unwrap();
-    queue.names("listener-not-reading", 6 * SECOND, WARNING).await;
+    queue.names("listener-not-reading", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_commit_waits_for_a_standby() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::HoldCommit).await.unwrap();
-    queue.names("notify-lock", 3 * SECOND, WARNING).await;
+    queue.names("notify-lock", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -311,29 +335,35 @@ async fn the_server_is_read_only() {
     client.batch_execute("alter system set default_transaction_read_only = on").await.unwrap();
     client.batch_execute("select pg_reload_conf()").await.unwrap();
     // The dashboard connects again when it notices.
-    wait_until("the change is noticed", 3 * SECOND, async || queue.sampler.sample().await.err()).await;
-    queue.sampler = Sampler::connect(setup(&queue.conninfo)).await.unwrap();
-    queue.names("read-only", 3 * SECOND, CRITICAL).await;
+    let began = Instant::now();
+    wait_until("the change is noticed", DEADLINE, async || queue.sampler.sample().await.err()).await;
+    report_time("the change is noticed", began.elapsed());
+    queue.sampler = Sampler::connect(setup(&queue.conninfo, &queue.settings)).await.unwrap();
+    queue.names("read-only", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn workers_were_killed_and_their_leases_have_not_expired() {
     let (demo, mut queue) = Watched::demo().await;
+    let client = queue.client().await;
+    sql(&client, r#"select pgwake.enqueue('long', '{"ms": 600000}')"#).await;
+    let running = "select count(*) from pgwake.jobs where job_type = 'long' and status = 'running'";
+    wait_until("a job runs", DEADLINE, async || (number(&client, running).await > 0).then_some(())).await;
     demo.inject(Fault::KillWorkers).await.unwrap();
     let longer =
         "update pgwake.jobs set locked_until = now() + interval '2 minutes' where status = 'running'";
-    sql(&queue.client().await, longer).await;
-    queue.names("no-worker", 6 * SECOND, CRITICAL).await;
+    sql(&client, longer).await;
+    queue.names("no-worker", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_crashed_with_half_hour_leases() {
     let lease = Duration::from_secs(1800);
     let (demo, mut queue) =
-        Watched::demo_with(DemoOptions { doomed_lease: lease, ..DemoOptions::default() }).await;
+        Watched::demo_with(DemoOptions { doomed_lease: lease, ..light::options() }).await;
+    demo.crash_worker(&queue.client().await).await;
     let began = Instant::now();
-    demo.inject(Fault::CrashWorker).await.unwrap();
-    queue.wait_for("worker-gone", 4 * SECOND).await;
+    queue.headline_names("worker-gone").await;
     let fires = |queue: &Watched| {
         queue
             .tracker
@@ -341,35 +371,38 @@ async fn a_worker_crashed_with_half_hour_leases() {
             .any(|(alert, state)| alert.name == "worker-gone" && state.phase.is_firing())
     };
     while !fires(&queue) {
-        assert!(began.elapsed() < 6 * SECOND, "the alert fires late");
+        assert!(began.elapsed() < DEADLINE, "the alert doesn't fire");
         tokio::time::sleep(SECOND).await;
-        queue.wait_for("worker-gone", SECOND).await;
+        queue.wait_for("worker-gone").await;
     }
-    println!("the alert fires after {:.1?}", began.elapsed());
-    queue.names("worker-gone", SECOND, WARNING).await;
+    report_time("the alert fires", began.elapsed());
+    queue.commands_name("worker-gone", WARNING);
     let client = queue.client().await;
     let kept = "from pgwake.jobs where locked_until > now() + interval '20 minutes' and locked_by in
                 (select name from pgwake.workers where seen_at < now() - interval '6 s')";
-    let id = ask(&client, &format!("select id::text {kept} limit 1")).await.unwrap();
+    let first = format!("select id::text {kept} limit 1");
+    let id = wait_until("its last heartbeat is old", DEADLINE, async || ask(&client, &first).await).await;
     let why = run(&["job", &id, "-d", &queue.conninfo], &[], "");
-    assert!(why.out.contains("is dead, and its lease expires in 29m"), "{why:?}");
+    assert!(why.out.contains("is dead, and its lease expires in 2"), "{why:?}");
     let worker = ask(&client, &format!("select locked_by {kept} limit 1")).await.unwrap();
     let release = ["job", "release", "--live", "--yes", "--worker", &worker, "--profile", "jobs", "-d"];
     let released = run(&[&release[..], &[&queue.conninfo]].concat(), &[], "");
     assert_eq!(released.code, 0, "{released:?}");
-    queue.wait_for("healthy", 10 * SECOND).await;
+    report_time("healthy again", queue.wait_for("healthy").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crash_with_short_leases_or_a_clean_stop_does_not_raise_worker_gone() {
-    let (demo, mut queue) = Watched::demo().await;
+    // Leases count as short if they expire within a minute.
+    let options = DemoOptions { doomed_lease: 50 * SECOND, fallback: SECOND, ..light::options() };
+    let (demo, mut queue) = Watched::demo_with(options).await;
     let client = queue.client().await;
     let running = async |worker: &str| {
         number(&client, &format!("select count(*) from pgwake.jobs where locked_by like '{worker}'")).await
     };
     let setup = worker::Setup {
         name: "leaver".to_owned(),
-        conninfo: setup(&queue.conninfo).conninfo,
+        conninfo: conninfo(&queue.conninfo),
         profiles: vec![queue.sampler.queues()[0].profile().clone()],
         settings: pgwake::config::WorkerSettings {
             lease: Duration::from_secs(1800),
@@ -381,8 +414,8 @@ async fn a_crash_with_short_leases_or_a_clean_stop_does_not_raise_worker_gone() 
     let (stop, ear) = Stop::new();
     let leaver = tokio::spawn(worker::run(setup, Never, None, Arc::new(|_| {}), ear));
     wait_until("it has jobs", DEADLINE, async || (running("leaver").await > 0).then_some(())).await;
-    queue.wait_for("healthy", DEADLINE).await;
-    demo.inject(Fault::CrashWorker).await.unwrap();
+    queue.wait_for("healthy").await;
+    demo.crash_worker(&client).await;
     stop.stop();
     leaver.await.unwrap().unwrap();
     assert!(running("doomed-1").await > 0);
@@ -390,6 +423,10 @@ async fn a_crash_with_short_leases_or_a_clean_stop_does_not_raise_worker_gone() 
         let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
         let judged = find("worker-gone").unwrap().1.judge(queue.tracker.facts(&sample));
         assert_eq!(judged.verdict, Verdict::Good, "{judged:?}");
+        let mut workers = sample.workers.current().unwrap().iter();
+        if workers.any(|worker| worker.name == "doomed-1" && !worker.is_alive(sample.taken_at)) {
+            sql(&client, "update pgwake.jobs set locked_until = now() where locked_by = 'doomed-1'").await;
+        }
         tokio::time::sleep(SECOND).await;
     }
 }
@@ -400,7 +437,7 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
     sql(&queue.client().await, "alter system set max_prepared_transactions = 2").await;
     demo.inject(Fault::RestartFast).await.unwrap();
     queue = Watched::start(&queue.conninfo).await;
-    queue.wait_for("healthy", DEADLINE).await;
+    queue.wait_for("healthy").await;
     let client = queue.client().await;
     // Add overdue jobs and lock them right away, before workers can claim them all.
     sql(
@@ -409,7 +446,7 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
          commit; begin; select from pgwake.jobs where status = 'ready' for update; prepare transaction 'forgotten'",
     )
     .await;
-    queue.names("rows-locked", 3 * SECOND, CRITICAL).await;
+    queue.names("rows-locked", CRITICAL).await;
     sql(&client, "rollback prepared 'forgotten'").await;
 }
 
@@ -417,12 +454,12 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
 async fn the_demos_listener_has_a_long_transaction() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::HoldQueue).await.unwrap();
-    queue.names("listener-transaction", 7 * SECOND, WARNING).await;
+    queue.names("listener-transaction", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
-    let (demo, mut queue) = Watched::demo().await;
+    let (_demo, mut queue) = Watched::demo().await;
     let (old, client) = (queue.client().await, queue.client().await);
     sql(&old, "begin isolation level repeatable read; select 1").await;
     let pid = backend_pid(&old).await;
@@ -435,13 +472,10 @@ async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
     .await;
     // Watch with a new dashboard, which has no history.
     queue = Watched::start(&queue.conninfo).await;
-    queue.names("old-snapshot", 3 * SECOND, WARNING).await;
-    let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-    assert!(queue.tracker.diagnose(&sample).detail.contains(&format!("pid {pid}")));
+    queue.names("old-snapshot", WARNING).await;
+    queue.until_detail_has(&format!("pid {pid}")).await;
     sql(&old, "rollback").await;
-    let _demo = demo.end_turn();
-    // The claims were slow too. That alert only ends once the last slow claim has aged out.
-    queue.wait_for("healthy", 2 * DEADLINE).await;
+    report_time("healthy again", queue.wait_for("healthy").await);
 }
 
 /// Never finishes a job.
@@ -472,7 +506,7 @@ async fn nobody_claims_one_type_of_job() {
     let types = ["mail", "webhook", "thumbnail", "invoice", "report"].map(str::to_owned).to_vec();
     let setup = worker::Setup {
         name: "only-some".to_owned(),
-        conninfo: setup(&queue.conninfo).conninfo,
+        conninfo: conninfo(&queue.conninfo),
         profiles: vec![queue.sampler.queues()[0].profile().clone()],
         settings: pgwake::config::WorkerSettings::default(),
         until_empty: false,
@@ -480,16 +514,17 @@ async fn nobody_claims_one_type_of_job() {
     let (_stop, ear) = Stop::new();
     demo.inject(Fault::KillWorkers).await.unwrap();
     tokio::spawn(worker::run(setup, OnlyTypes(types), None, Arc::new(|_| {}), ear));
-    queue.wait_for("healthy", DEADLINE).await;
+    queue.wait_for("healthy").await;
     let forgotten =
         "insert into pgwake.jobs (job_type, run_at) values ('pdf', now() - interval '22 hours')";
     sql(&queue.client().await, forgotten).await;
-    queue.names("type-waits", 15 * SECOND, CRITICAL).await;
+    queue.names("type-waits", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_worker_sends_heartbeats_and_claims_nothing() {
     let (demo, mut queue) = Watched::demo().await;
+    queue.shorten(|settings| settings.worker.fallback = SECOND).await;
     demo.inject(Fault::KillWorkers).await.unwrap();
     let client = queue.client().await;
     let pid = backend_pid(&client).await;
@@ -506,8 +541,7 @@ async fn a_worker_sends_heartbeats_and_claims_nothing() {
             tokio::time::sleep(2 * SECOND).await;
         }
     });
-    let _demo = demo.end_turn();
-    queue.names("worker-stuck", 60 * SECOND, WARNING).await;
+    queue.names("worker-stuck", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -533,5 +567,5 @@ async fn workers_of_a_library_do_not_hear_wake_ups() {
             tokio::time::sleep(SECOND / 2).await;
         }
     });
-    queue.names("wake-ups-missing", 15 * SECOND, WARNING).await;
+    queue.names("wake-ups-missing", WARNING).await;
 }

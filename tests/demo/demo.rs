@@ -5,6 +5,7 @@ use std::fs;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use crate::light::{self, Running};
 use crate::support::{DEADLINE, connect, copied, reaper_pid, wait_until};
 use pgwake::demo::{Demo, DemoOptions, Options, Server};
 use pgwake::model::{Event, Fault, Listen, Sink};
@@ -14,17 +15,18 @@ use tokio_postgres::Client;
 
 fn options() -> DemoOptions {
     DemoOptions {
-        server: copied(),
         fallback: Duration::from_secs(1),
-        doomed_lease: Duration::from_secs(2),
-        // The doomed worker only crashes when a test injects that fault.
-        doomed_life: Duration::from_secs(3600),
-        ..DemoOptions::default()
+        doomed_lease: Duration::from_secs(6),
+        ..light::options()
     }
 }
 
-async fn start() -> (Demo, Client) {
-    let demo = Demo::start(options()).await.expect("a demo");
+async fn start() -> (Running, Client) {
+    start_with(options()).await
+}
+
+async fn start_with(options: DemoOptions) -> (Running, Client) {
+    let demo = Running::start(options).await;
     let client = connect(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
     (demo, client)
 }
@@ -47,7 +49,8 @@ async fn listen_pids(client: &Client) -> BTreeSet<i32> {
 
 #[tokio::test]
 async fn jobs_and_messages_flow_and_every_worker_takes_part() {
-    let (demo, client) = start().await;
+    let usual = DemoOptions { server: copied(), rate: DemoOptions::default().rate, ..options() };
+    let (demo, client) = start_with(usual).await;
     until_at_least(&client, 50, "jobs get done", "select count(*) from pgwake.jobs where status = 'done'")
         .await;
     until_at_least(
@@ -75,8 +78,7 @@ async fn killed_listeners_come_back_as_new_sessions_and_say_what_happened() {
             told.lock().unwrap().push(note.text);
         }
     });
-    let demo = Demo::start(DemoOptions { sink: Some(sink), ..options() }).await.unwrap();
-    let client = connect(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
+    let (demo, client) = start_with(DemoOptions { sink: Some(sink), ..options() }).await;
     let four = async || {
         let pids = listen_pids(&client).await;
         (pids.len() == 4).then_some(pids)
@@ -104,7 +106,7 @@ async fn killed_listeners_come_back_as_new_sessions_and_say_what_happened() {
 async fn the_leases_of_a_crashed_worker_expire_and_its_jobs_are_done_by_others() {
     let (demo, client) = start().await;
     until_at_least(&client, 5, "jobs flow", "select count(*) from pgwake.jobs where status = 'done'").await;
-    let said = demo.inject(Fault::CrashWorker).await.unwrap();
+    let said = demo.crash_worker(&client).await;
     assert!(said.starts_with("doomed-1 crashed while running "), "{said}");
     let orphans: Vec<i64> = client
         .query("select id from pgwake.jobs where locked_by = 'doomed-1'", &[])
@@ -152,7 +154,7 @@ async fn with_all_workers_dead_leases_stay_and_no_job_is_done_until_a_restart() 
     assert!(demo.inject(Fault::KillWorkers).await.unwrap().contains("started again"));
     let done = "select count(*) from pgwake.jobs where status = 'done'";
     until_at_least(&client, before / 1000 + 20, "jobs flow again", done).await;
-    demo.shutdown().await.unwrap();
+    demo.shutdown().await;
 }
 
 #[tokio::test]
@@ -211,7 +213,7 @@ async fn shutdown_and_drop_both_leave_no_folder_or_process_behind() {
         let (folder, pids) = demo.server(of).unwrap();
         assert!(folder.exists() && pids.iter().all(|pid| lives(*pid)));
         if in_order {
-            demo.shutdown().await.unwrap();
+            demo.shutdown().await;
         } else {
             drop(demo);
         }

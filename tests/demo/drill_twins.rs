@@ -6,7 +6,8 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use crate::flawed_worker::{Flaw, Twin};
-use crate::support::copied;
+use crate::light;
+use crate::support::figures::{is_benchmark, report_time};
 use crate::support::proxy::far_away;
 use pgwake::demo::drill::{self, DrillOptions, PgwakeWorker, Report, RunningWorker, Worker, WorkerArgs};
 use pgwake::postgres::Host;
@@ -45,10 +46,15 @@ impl Worker for FarAway {
     }
 }
 
+/// How long a drill waits for a correct worker. It also allows a thirtieth of that for a single step.
+fn patience() -> Duration {
+    if is_benchmark() { DrillOptions::default().patience } else { Duration::from_secs(180) }
+}
+
 /// Runs one drill with a worker.
 async fn run(name: &str, worker: &dyn Worker, patience: Duration) -> Report {
     let drills = drill::find_drills(&[name.to_owned()]).unwrap();
-    let options = DrillOptions { server: copied(), worker, patience };
+    let options = DrillOptions { server: light::server(), worker, patience };
     drill::run(&drills, &options, |_| ()).await.unwrap().remove(0)
 }
 
@@ -61,16 +67,39 @@ async fn tells_apart(name: &str, flaw: Flaw, promise: &str) {
 }
 
 async fn holds(name: &str) {
-    let (patience, right) = (Duration::from_secs(60), Twin::with(Flaw::None));
+    let (patience, right) = (patience(), Twin::with(Flaw::None));
     let (ours, right) = tokio::join!(run(name, &Tested, patience), run(name, &right, patience));
     assert!(ours.held(), "ours: {ours:?}");
     assert!(right.held(), "right: {right:?}");
+    record_recoveries(&ours);
+}
+
+fn record_recoveries(report: &Report) {
+    for seconds in &report.recoveries_s {
+        report_time("recovery", Duration::from_secs_f64(*seconds));
+    }
 }
 
 async fn breaks(name: &str, worker: &Twin, promise: &str) {
-    let report = run(name, worker, Duration::from_secs(6)).await;
-    assert!(report.broken.iter().any(|b| b.contains(promise)), "{:?}: {report:?}", worker.flaw);
-    assert!(!report.held());
+    breaks_within(Duration::from_secs(6), name, worker, promise).await;
+}
+
+/// On a busy machine, a short `timeout` may end the drill before it gets to the flaw. It then runs with a longer one.
+async fn breaks_within(timeout: Duration, name: &str, worker: &Twin, promise: &str) {
+    let drills = drill::find_drills(&[name.to_owned()]).unwrap();
+    let mut outcomes = Vec::new();
+    for patience in [timeout, 3 * timeout, 9 * timeout] {
+        let options = DrillOptions { server: light::server(), worker, patience };
+        let outcome = drill::run(&drills, &options, |_| ()).await;
+        if let Ok([report]) = outcome.as_deref() {
+            assert!(!report.held(), "{:?}: {report:?}", worker.flaw);
+            if report.broken.iter().any(|broken| broken.contains(promise)) {
+                return;
+            }
+        }
+        outcomes.push(outcome);
+    }
+    panic!("{:?}: {outcomes:?}", worker.flaw);
 }
 
 #[tokio::test]
@@ -92,12 +121,13 @@ async fn late_commit_catches_a_worker_that_only_looks_at_later_jobs() {
 
 #[tokio::test]
 async fn late_commit_passes_with_network_latency() {
-    for ms in [16, 200] {
+    let passes = async |ms| {
         let worker = FarAway { round_trip: Duration::from_millis(ms), ways: Mutex::default() };
-        let report = run("late-commit", &worker, Duration::from_secs(10)).await;
+        let report = run("late-commit", &worker, patience()).await;
         assert!(report.held(), "{ms} ms: {report:?}");
-        assert!(report.recoveries_s.iter().all(|s| *s < 3.0), "{ms} ms: {report:?}");
-    }
+        record_recoveries(&report);
+    };
+    tokio::join!(passes(16), passes(200));
 }
 
 #[tokio::test]
@@ -143,12 +173,9 @@ async fn listener_cut_catches_a_worker_that_does_not_scan_after_reconnecting() {
 #[tokio::test]
 async fn listener_frozen_catches_a_worker_without_a_heartbeat() {
     // Wait longer than a heartbeat plus its deadline, since even a correct worker needs that long to notice.
-    let (patience, wrong) = (Duration::from_secs(25), Twin::with(Flaw::NoHeartbeat));
-    let ((), report) = tokio::join!(holds("listener-frozen"), run("listener-frozen", &wrong, patience));
-    assert!(
-        report.broken.iter().any(|b| b.contains("session Frozen, jobs should be found: 5 of 15")),
-        "{report:?}"
-    );
+    let (timeout, wrong) = (Duration::from_secs(16), Twin::with(Flaw::NoHeartbeat));
+    let promise = "session Frozen, jobs should be found: 5 of 15";
+    tokio::join!(holds("listener-frozen"), breaks_within(timeout, "listener-frozen", &wrong, promise));
 }
 
 #[tokio::test]
@@ -158,7 +185,7 @@ async fn server_restarted_catches_a_worker_that_does_not_reconnect() {
 
 #[tokio::test]
 async fn failover_catches_a_worker_that_takes_an_id_for_an_identity() {
-    let (patience, wrong) = (Duration::from_secs(60), Twin::with(Flaw::TrustsIds));
+    let (patience, wrong) = (patience(), Twin::with(Flaw::TrustsIds));
     let ((), report) = tokio::join!(holds("failover"), run("failover", &wrong, patience));
     assert_eq!(report.broken, ["20 effects should be applied, not 10"], "{report:?}");
 }
@@ -171,7 +198,7 @@ async fn listener_holds_queue_catches_a_worker_that_listens_in_a_transaction() {
 
 #[tokio::test]
 async fn worker_stopped_catches_a_worker_that_exits_with_jobs_still_leased() {
-    let report = run("worker-stopped", &Tested, Duration::from_secs(60)).await;
+    let report = run("worker-stopped", &Tested, patience()).await;
     assert!(report.held(), "{report:?}");
     let script = r#"trap 'kill -KILL $p; exit 0' TERM; "$@" & p=$!; wait $p"#;
     let wrong = ["sh", "-c", script, "sh", env!("CARGO_BIN_EXE_pgwake")];

@@ -16,3 +16,4 @@ mod demo;
 mod drill;
 mod drill_twins;
 mod lessons;
+mod light;

@@ -3,8 +3,9 @@
 
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use crate::figures::report_time;
 use pgwake::postgres::{Conninfo, Options, Secret};
 use pgwake::queue::profile::{BUILTIN, Profile};
 use pgwake::recording;
@@ -15,14 +16,11 @@ use pgwake::tui::Themes;
 use proptest::prelude::*;
 use unicode_segmentation::UnicodeSegmentation;
 
-/// Time limit for parsing one input, in a debug build on a busy machine. A quadratic loop over these inputs takes
-/// longer.
-const SOON: Duration = Duration::from_secs(5);
-
+/// Measures the parsing of one input, so that the benchmark finds quadratic loops.
 fn soon<T>(run: impl FnOnce() -> T) -> T {
     let began = Instant::now();
     let done = run();
-    assert!(began.elapsed() < SOON, "{:?}", began.elapsed());
+    report_time("one input", began.elapsed());
     done
 }
 

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::figures::report_time;
 use pgwake::export::http::{Limits, Page, Pages, serve};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -12,7 +13,9 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 /// Long enough for a busy machine with two cores. A passing test never waits this long.
-const DEADLINE: Duration = Duration::from_secs(20);
+const DEADLINE: Duration = Duration::from_secs(120);
+/// A time limit that no test reaches.
+const NEVER: Duration = Duration::from_secs(3600);
 /// More bytes than the buffers between two sockets can hold.
 const LARGE: usize = 64 << 20;
 const GET: &[u8] = b"GET /small HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -21,6 +24,11 @@ struct Served {
     at: SocketAddr,
     stop: watch::Sender<bool>,
     task: JoinHandle<()>,
+}
+
+/// Limits under which the server closes no connection for being slow.
+fn patient() -> Limits {
+    Limits { head_timeout: NEVER, connection_timeout: NEVER, ..Limits::default() }
 }
 
 async fn served(limits: Limits) -> Served {
@@ -59,7 +67,7 @@ async fn rest(stream: &mut TcpStream) -> String {
 
 #[tokio::test]
 async fn a_connection_gets_one_response_and_head_gets_no_body() {
-    let served = served(Limits::default()).await;
+    let served = served(patient()).await;
     let twice = served.ask(&[GET, GET].concat()).await;
     assert_eq!(twice.matches("HTTP/1.1 200 OK").count(), 1, "{twice}");
     assert!(twice.ends_with("\r\n\r\nsmall"), "{twice}");
@@ -72,7 +80,7 @@ async fn a_connection_gets_one_response_and_head_gets_no_body() {
 
 #[tokio::test]
 async fn other_methods_get_405_and_unknown_paths_get_404() {
-    let served = served(Limits::default()).await;
+    let served = served(patient()).await;
     for method in ["POST", "PUT", "DELETE", "OPTIONS", "TRACE", "BREW"] {
         let request = format!("{method} /small HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n");
         let answer = served.ask(request.as_bytes()).await;
@@ -89,7 +97,7 @@ async fn other_methods_get_405_and_unknown_paths_get_404() {
 
 #[tokio::test]
 async fn oversized_headers_get_431_and_garbage_gets_no_page() {
-    let limits = Limits { head: 8192, headers: 10, ..Limits::default() };
+    let limits = Limits { head: 8192, headers: 10, ..patient() };
     let served = served(limits).await;
     // Send only enough to hit the limit. Unread bytes would reset the connection, and the response would be lost.
     let long = format!("GET /small HTTP/1.1\r\nHost: x\r\nX: {}", "x".repeat(limits.head));
@@ -108,7 +116,7 @@ async fn oversized_headers_get_431_and_garbage_gets_no_page() {
 #[tokio::test]
 async fn unfinished_headers_time_out_even_if_bytes_keep_trickling() {
     let within = Duration::from_millis(400);
-    let served = served(Limits { head_timeout: within, ..Limits::default() }).await;
+    let served = served(Limits { head_timeout: within, ..patient() }).await;
     let began = Instant::now();
     let mut silent = served.connect().await;
     let mut trickles = served.connect().await;
@@ -121,47 +129,47 @@ async fn unfinished_headers_time_out_even_if_bytes_keep_trickling() {
     };
     let (said, ()) = tokio::join!(rest(&mut silent), trickle);
     assert!(!said.contains("200 OK"), "{said}");
-    // The head timeout closed both connections, not the longer connection timeout.
-    assert!(began.elapsed() < Limits::default().connection_timeout, "{:?}", began.elapsed());
     assert!(began.elapsed() >= within);
 }
 
 #[tokio::test]
 async fn a_client_that_stops_reading_blocks_nobody_and_is_disconnected() {
-    let lasts = Duration::from_millis(600);
-    let served = served(Limits { connection_timeout: lasts, ..Limits::default() }).await;
-    let mut deaf = served.connect().await;
-    deaf.write_all(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+    let stops_reading = async |served: &Served| {
+        let mut deaf = served.connect().await;
+        deaf.write_all(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
+        deaf
+    };
+    let waits = served(patient()).await;
+    let mut deaf = stops_reading(&waits).await;
     let mut first = [0; 12];
     deaf.read_exact(&mut first).await.unwrap();
     assert_eq!(&first, b"HTTP/1.1 200", "its answer has begun");
     let began = Instant::now();
-    assert!(served.ask(GET).await.ends_with("small"));
-    assert!(began.elapsed() < lasts, "{:?}", began.elapsed());
+    assert!(waits.ask(GET).await.ends_with("small"));
+    report_time("another client", began.elapsed());
+
+    let lasts = Duration::from_millis(600);
+    let cuts = served(Limits { connection_timeout: lasts, ..patient() }).await;
+    let mut deaf = stops_reading(&cuts).await;
+    // The server's clock for this connection has started once it answers or closes it.
+    let _ = deaf.read(&mut first).await;
     // Resume reading only after the timeout. All that is left then is what was already buffered.
     tokio::time::sleep(lasts * 2).await;
     let left = rest(&mut deaf).await.len();
-    assert!(left < LARGE, "{left} bytes of {LARGE} came");
+    assert!(left < LARGE - first.len(), "{left} bytes of {LARGE} came");
     // A client that does read gets the whole response.
-    let served = self::served(Limits::default()).await;
-    assert!(served.ask(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.len() > LARGE);
+    assert!(waits.ask(b"GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await.len() > LARGE);
 }
 
 #[tokio::test]
 async fn at_the_connection_limit_the_oldest_is_closed_for_the_newest() {
-    let served = served(Limits { connections: 4, ..Limits::default() }).await;
+    let served = served(Limits { connections: 4, ..patient() }).await;
     let mut idle = Vec::new();
     for _ in 0..4 {
         idle.push(served.connect().await);
     }
-    let began = Instant::now();
     assert!(served.ask(GET).await.ends_with("small"));
     assert_eq!(rest(&mut idle[0]).await, "");
-    assert!(
-        began.elapsed() < Limits::default().head_timeout,
-        "{:?}: its time was not yet over",
-        began.elapsed()
-    );
     // The newer connections are still open.
     idle[3].write_all(GET).await.unwrap();
     assert!(rest(&mut idle[3]).await.ends_with("small"));
@@ -169,13 +177,11 @@ async fn at_the_connection_limit_the_oldest_is_closed_for_the_newest() {
 
 #[tokio::test]
 async fn stopping_the_server_closes_its_open_connections() {
-    let served = served(Limits::default()).await;
+    let served = served(patient()).await;
     let mut idle = served.connect().await;
     assert!(served.ask(GET).await.ends_with("small"));
-    let began = Instant::now();
     served.stop.send(true).unwrap();
     timeout(DEADLINE, served.task).await.expect("it ends").unwrap();
     assert_eq!(rest(&mut idle).await, "");
-    assert!(began.elapsed() < Limits::default().head_timeout, "{:?}", began.elapsed());
     assert!(TcpStream::connect(served.at).await.is_err());
 }

@@ -7,6 +7,9 @@
 mod build;
 #[path = "../support/documents.rs"]
 mod documents;
+#[allow(dead_code)]
+#[path = "../support/figures.rs"]
+mod figures;
 #[path = "../support/program.rs"]
 mod program;
 

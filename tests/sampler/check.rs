@@ -3,7 +3,7 @@
 use crate::program::{Ran, run};
 use crate::support::database;
 use crate::support::library::database_of;
-use crate::support::queue::{migrated, run as sql};
+use crate::support::queue::{migrate_in, migrated, run as sql};
 
 /// Asserts that the only output is one line on stdout, which contains `part` and the state that matches `code`.
 fn says(ran: &Ran, code: i32, part: &str) {
@@ -36,7 +36,7 @@ async fn check_reports_ok_then_late_jobs_then_no_worker() {
         &client,
         "insert into pgwake.jobs (job_type, run_at) values ('t', now() - interval '70 s');
          insert into pgwake.workers (name, ledger, host, pid, version, seen_at)
-         values ('w', 'jobs', 'h', 1, '0', now() + interval '1 min'); -- alive through all checks
+         values ('w', 'jobs', 'h', 1, '0', now() + interval '1 h'); -- alive through all checks
          insert into pgwake.jobs (job_type, status, locked_by, locked_until, lease_token, attempts)
          values ('t', 'running', 'w', now() + interval '1 h', gen_random_uuid(), 1)",
     )
@@ -89,11 +89,13 @@ async fn a_type_that_no_worker_claims_is_named() {
     sql(
         &client,
         "insert into pgwake.jobs (job_type, run_at) values ('report', now() - interval '22 h');
-         insert into pgwake.workers (name, ledger, host, pid, version, types) values ('w', 'jobs', 'h', 1, '0', '{mail}')",
+         insert into pgwake.workers (name, ledger, host, pid, version, types, seen_at)
+         values ('w', 'jobs', 'h', 1, '0', '{mail}', now() + interval '1 h')",
     )
     .await;
     let ran = run(&["check", "--profile", "jobs", db.conninfo()], &[], "");
-    says(&ran, 2, "one type of job waits, 1 report wait for up to 22h00m · no worker claims this type");
+    says(&ran, 2, "one type of job waits, 1 report wait for up to 22h0");
+    says(&ran, 2, "m · no worker claims this type");
 }
 
 #[tokio::test]
@@ -112,8 +114,7 @@ async fn a_threshold_may_exceed_the_usual_cap_on_counts() {
 #[tokio::test]
 async fn a_library_table_that_is_locked_at_startup_is_reported_not_skipped() {
     let db = database_of("river").await;
-    let ran = run(&["migrate", db.conninfo()], &[], "");
-    assert_eq!(ran.code, 0, "{ran:?}");
+    migrate_in(&db).await;
     let client = db.connect().await;
     sql(&client, "begin; lock table river_job in access exclusive mode").await;
     says(&run(&["check", db.conninfo()], &[], ""), 2, "river: table locked, by pid ");

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::patient;
+use crate::support::figures::report_time;
 use crate::support::queue::*;
 use crate::support::{DEADLINE, Db, backend_pid, copied, database_on, wait_until};
 use pgwake::config::Thresholds;
@@ -68,10 +70,7 @@ impl Look {
 }
 
 fn setup(text: &str) -> Setup {
-    Setup {
-        thresholds: Thresholds { long_transaction_s: 0.05, ..Thresholds::default() },
-        ..Setup::new(conninfo(text))
-    }
+    Setup { thresholds: Thresholds { long_transaction_s: 0.05, ..Thresholds::default() }, ..patient(text) }
 }
 
 async fn look_as(text: &str) -> Look {
@@ -288,9 +287,8 @@ async fn a_waiting_alter_is_shown_with_its_blocker_and_does_not_stall_sampling()
     assert_eq!(lock["application"], "migration");
     assert_eq!(json["ready"]["reason"], "locked");
     assert_eq!(json["ready"]["value"], Value::Null, "and not zero");
-    let took = look.samples[0].cost.pass_ms;
     // Four statements on this queue wait, each for at most its lock_timeout of 50 ms.
-    assert!(took < 2_000.0, "{took} ms");
+    report_time("a pass", Duration::from_secs_f64(look.samples[0].cost.pass_ms / 1e3));
     let screen = look.screen("1");
     assert!(screen.contains("table locked") && screen.contains(&format!("pid {pid}")), "{screen}");
     run(&reader, "rollback").await;
@@ -559,7 +557,7 @@ async fn a_transaction_newer_than_the_one_shown_is_not_terminated() {
     let pid = i32::try_from(backend_pid(&victim).await).unwrap();
     let started = "select backend_start from pg_stat_activity where pid = pg_backend_pid()";
     let started = victim.query_one(started, &[]).await.unwrap().get(0);
-    let seen = Session { pid, started, transaction_age: Some(60.0), ..Session::default() };
+    let seen = Session { pid, started, transaction_age: Some(3600.0), ..Session::default() };
     let mut operator = operator(conninfo(db.conninfo()));
     let kept = end(&mut operator, Ending::Terminate, &seen).await;
     assert!(!kept.ok && kept.text.contains("its transaction has ended"), "{kept:?}");

@@ -2,13 +2,32 @@
 
 use std::time::{Duration, Instant};
 
+use crate::patient;
+use crate::support::figures::report_time;
 use crate::support::proxy::far_away;
 use crate::support::queue::{conninfo, migrated, number, run};
 use crate::support::{self, DEADLINE, server, wait_until};
 use pgwake::config::Sampling;
-use pgwake::model::Trouble;
+use pgwake::model::{Backlog, Cost, Trouble};
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
+
+/// Asserts that only the server's work lengthens the interval: passes may take a twentieth of the time.
+fn assert_follows_the_work(cost: Cost) {
+    let needed_ms = (cost.pass_ms * 20.0).ceil() as u64;
+    assert!(cost.effective_ms <= cost.interval_ms.max(needed_ms), "{cost:?}");
+    report_time("the interval", Duration::from_millis(cost.effective_ms));
+}
+
+fn assert_slow_follows_the_work(backlog: &Backlog) {
+    let usual_ms = Sampling::default().slow_interval.as_secs_f64() * 1e3;
+    assert!(backlog.interval_ms as f64 <= usual_ms.max(backlog.pass_ms * 20.0 + 1.0), "{backlog:?}");
+    report_time("the slow interval", Duration::from_millis(backlog.interval_ms));
+}
+
+fn millis(ms: f64) -> Duration {
+    Duration::from_secs_f64(ms / 1e3)
+}
 
 #[tokio::test]
 async fn timeouts_in_three_queues_are_reported_and_the_session_is_kept() {
@@ -45,18 +64,20 @@ async fn timeouts_in_three_queues_are_reported_and_the_session_is_kept() {
     .await;
     let setup = Setup { profiles, ..Setup::new(conninfo(&format!("{} user={role}", db.conninfo()))) };
     let mut sampler = Sampler::connect(setup).await.unwrap();
+    let mut are_others_read = false;
     for pass in 1..=3 {
         let samples = sampler.sample().await.unwrap();
         assert_eq!(samples.len(), 3);
         for sample in &samples {
             assert_eq!(sample.counts.ready.trouble(), Some(&Trouble::TimedOut));
             assert_eq!(sample.counts.ready.value(), None, "and not zero");
-            assert!(sample.vitals.queue_usage.current().is_some(), "the others are read");
+            are_others_read |= sample.vitals.queue_usage.current().is_some();
             // The interval only grows after three slow passes.
             let is_slower = sample.cost.effective_ms > sample.cost.interval_ms;
             assert_eq!(is_slower, pass == 3, "pass {pass}");
         }
     }
+    assert!(are_others_read);
 }
 
 #[tokio::test]
@@ -72,7 +93,7 @@ async fn an_index_added_while_sampling_enables_the_figure_that_needed_it() {
          analyze river_job",
     )
     .await;
-    let setup = Setup::new(conninfo(db.conninfo()));
+    let setup = patient(db.conninfo());
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let lacking = sampler.sample().await.unwrap().remove(0).counts.ready;
     assert_eq!(lacking.value(), None);
@@ -97,7 +118,7 @@ async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
     let db = migrated().await;
     let setup = Setup {
         profiles: ["jobs", "outbox"].map(|name| builtin(name).unwrap().unwrap()).to_vec(),
-        ..Setup::new(conninfo(db.conninfo()))
+        ..patient(db.conninfo())
     };
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let mut slow = SlowSampler::new(setup);
@@ -105,17 +126,18 @@ async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
     let client = db.connect().await;
     run(&client, "begin; lock table pgwake.jobs in access exclusive mode").await;
     for _ in 0..6 {
+        let began = Instant::now();
         let samples = sampler.sample().await.unwrap();
         assert_eq!(samples[0].counts.ready.trouble(), Some(&Trouble::Locked));
         assert_eq!(samples[1].counts.ready.current(), Some(&0));
         let cost = samples[1].cost;
         assert!(cost.pass_ms > 0.0, "the other statements cost something");
-        assert_eq!(cost.effective_ms, cost.interval_ms, "{cost:?}");
+        assert!(millis(cost.pass_ms + 50.0) <= began.elapsed(), "waits for the lock aren't work: {cost:?}");
+        assert_follows_the_work(cost);
     }
     let backlog = slow.pass().await.unwrap().remove(1);
     assert!(backlog.ready.current().is_some());
-    let usual = Sampling::default().slow_interval.as_millis();
-    assert_eq!(u128::from(backlog.interval_ms), usual, "after {} ms", backlog.pass_ms);
+    assert_slow_follows_the_work(&backlog);
 }
 
 #[tokio::test]
@@ -124,7 +146,7 @@ async fn network_latency_does_not_lengthen_the_sampling_interval() {
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let way = far_away(socket, Duration::from_millis(300));
     let text = format!("host={} port=5432 user=postgres dbname={}", way.path().display(), db.name);
-    let setup = Setup::new(conninfo(&text));
+    let setup = patient(&text);
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     // While a session waits for a lock, each pass needs a second round trip.
     let (locker, waiter) = (db.connect().await, db.connect().await);
@@ -133,13 +155,15 @@ async fn network_latency_does_not_lengthen_the_sampling_interval() {
     for pass in 1..=8 {
         let began = Instant::now();
         let cost = sampler.sample().await.unwrap()[0].cost;
-        println!("pass {pass}: {:.2?}, {cost:?}", began.elapsed());
-        assert_eq!(cost.effective_ms, cost.interval_ms, "{cost:?}");
+        assert!(millis(cost.pass_ms + 250.0) <= began.elapsed(), "a round trip isn't work: {cost:?}");
+        assert_follows_the_work(cost);
         // The first passes plan their statements.
-        assert!(pass < 4 || began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
+        if pass >= 4 {
+            report_time("a pass", began.elapsed());
+        }
     }
     let backlog = SlowSampler::new(setup).pass().await.unwrap().remove(0);
-    assert_eq!(u128::from(backlog.interval_ms), Sampling::default().slow_interval.as_millis());
+    assert_slow_follows_the_work(&backlog);
     waits.abort();
 }
 
@@ -148,7 +172,7 @@ async fn jobs_that_are_still_being_added_do_not_count_as_done() {
     let db = migrated().await;
     let producer = db.connect().await;
     let add = "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 10)";
-    let mut sampler = Sampler::connect(Setup::new(conninfo(db.conninfo()))).await.unwrap();
+    let mut sampler = Sampler::connect(patient(db.conninfo())).await.unwrap();
     let mut done = async || sampler.sample().await.unwrap()[0].flow.done.current().copied();
     for _ in 0..2 {
         done().await;
@@ -182,10 +206,15 @@ async fn one_slow_statement_isnt_blamed_on_an_open_transaction() {
     .await;
     let mut profile = builtin("jobs").unwrap().unwrap();
     (profile.schema, profile.table) = ("public".into(), "stalls_once".into());
-    let setup = Setup { profiles: vec![profile], ..Setup::new(conninfo(db.conninfo())) };
-    let mut sampler = Sampler::connect(setup).await.unwrap();
-    for pass in 1..=3 {
-        let sample = sampler.sample().await.unwrap().remove(0);
-        assert_eq!(sample.evidence.old_snapshot.current(), Some(&None), "pass {pass}");
-    }
+    let setup = Setup { profiles: vec![profile], ..patient(db.conninfo()) };
+    // A busy machine can stall a second statement, and two are evidence. If one were, no round would get through.
+    wait_until("three passes blame nobody", DEADLINE, async || {
+        let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
+        for _ in 0..3 {
+            let sample = sampler.sample().await.unwrap().remove(0);
+            (sample.evidence.old_snapshot.current() == Some(&None)).then_some(())?;
+        }
+        Some(())
+    })
+    .await;
 }

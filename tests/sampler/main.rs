@@ -25,3 +25,12 @@ mod reconnects;
 mod slow;
 mod unknown;
 mod watch;
+
+/// The sampler's default setup, except that a busy machine doesn't make its statements time out.
+fn patient(conninfo: &str) -> pgwake::sampler::Setup {
+    let mut setup = pgwake::sampler::Setup::new(support::queue::conninfo(conninfo));
+    if !support::figures::is_benchmark() {
+        setup.sampling.probe_timeout = std::time::Duration::from_secs(5);
+    }
+    setup
+}

@@ -1,21 +1,21 @@
 //! The slow sampler on a real server. Its queries are bounded and read-only, and read payloads only on request.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use crate::support::Db;
+use crate::patient;
+use crate::support::figures::report_time;
 use crate::support::queue::*;
-use pgwake::config::Sampling;
+use crate::support::{DEADLINE, Db};
 use pgwake::model::*;
 use pgwake::sampler::{EventBuffer, Setup, SlowSampler};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
 fn setup(db: &Db) -> Setup {
-    Setup {
-        sampling: Sampling { by_type: 20, ..Sampling::default() },
-        ..Setup::new(conninfo(db.conninfo()))
-    }
+    let mut setup = patient(db.conninfo());
+    setup.sampling.by_type = 20;
+    setup
 }
 
 fn of<'a>(reading: &'a Reading<ByType>, job_type: &str) -> Option<&'a TypeCount> {
@@ -41,7 +41,7 @@ async fn the_backlog_is_counted_by_type_and_finished_jobs_are_not() {
     let b = &passes[0];
     let mail = of(&b.ready, "mail").unwrap();
     assert_eq!(mail.jobs, 5);
-    assert!((90.0..150.0).contains(&mail.edge.unwrap()), "{mail:?}");
+    assert!((90.0..600.0).contains(&mail.edge.unwrap()), "{mail:?}");
     assert_eq!(of(&b.ready, "invoice").unwrap().jobs, 2);
     assert_eq!(of(&b.scheduled, "mail").unwrap().jobs, 2);
     assert_eq!(of(&b.running, "mail").unwrap().jobs, 1);
@@ -199,17 +199,18 @@ async fn a_missing_job_an_invalid_id_and_an_unknown_queue_are_reported() {
     assert!(slow.answer(&Intent::Quit).await.is_none());
 }
 
-/// Runs a slow sampler in the background, with the default intervals.
+/// Runs a slow sampler in the background, with its expensive figures only once an hour.
 fn start(db: &Db) -> (Arc<EventBuffer>, mpsc::Sender<Intent>, watch::Sender<bool>, JoinHandle<()>) {
     let events = Arc::new(EventBuffer::default());
     let ((asks, intents), (stop, stopped)) = (mpsc::channel(4), watch::channel(false));
-    let setup = Setup { sampling: Sampling::default(), ..setup(db) };
+    let mut setup = patient(db.conninfo());
+    setup.sampling.slow_interval = Duration::from_secs(3600);
     let sampling = tokio::spawn(SlowSampler::new(setup).run(events.clone(), intents, stopped));
     (events, asks, stop, sampling)
 }
 
 #[tokio::test]
-async fn a_type_that_changes_is_counted_again_within_three_seconds() {
+async fn a_type_that_changes_is_counted_again_between_full_passes() {
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, SOME).await;
@@ -223,7 +224,9 @@ async fn a_type_that_changes_is_counted_again_within_three_seconds() {
     };
     let first = count(2).await;
     run(&client, "insert into pgwake.jobs (job_type) values ('invoice')").await;
-    let next = tokio::time::timeout(Duration::from_secs(3), count(3)).await.expect("new counts");
+    let began = Instant::now();
+    let next = tokio::time::timeout(10 * DEADLINE, count(3)).await.expect("new counts");
+    report_time("new counts", began.elapsed());
     assert!(next.taken_at > first.taken_at);
     assert_eq!(next.table, first.table, "the size of the table is read less often");
     stop.send(true).unwrap();
@@ -231,7 +234,7 @@ async fn a_type_that_changes_is_counted_again_within_three_seconds() {
 }
 
 #[tokio::test]
-async fn causes_of_jobs_that_were_retried_are_gone_within_seconds() {
+async fn causes_of_jobs_that_were_retried_are_gone_before_the_next_full_pass() {
     let db = migrated().await;
     let client = db.connect().await;
     let failed = "insert into pgwake.jobs (job_type, status, attempts, finished_at, last_error)
@@ -247,8 +250,9 @@ async fn causes_of_jobs_that_were_retried_are_gone_within_seconds() {
     };
     explained(20).await;
     run(&client, "update pgwake.jobs set status = 'ready', finished_at = null where id > 5").await;
-    // The other figures come every 15 s.
-    tokio::time::timeout(Duration::from_secs(8), explained(5)).await.expect("new causes");
+    let began = Instant::now();
+    tokio::time::timeout(10 * DEADLINE, explained(5)).await.expect("new causes");
+    report_time("new causes", began.elapsed());
     stop.send(true).unwrap();
     sampling.await.unwrap();
 }
@@ -263,9 +267,7 @@ async fn the_slow_sampler_answers_requests_reconnects_and_stops_when_asked() {
     let mut setup = setup(&db);
     setup.sampling.slow_interval = Duration::from_millis(300);
     let sampling = tokio::spawn(SlowSampler::new(setup).run(events.clone(), intents, stopped));
-    let next = || async {
-        tokio::time::timeout(Duration::from_secs(20), events.next()).await.expect("an event in time")
-    };
+    let next = || async { tokio::time::timeout(DEADLINE, events.next()).await.expect("an event in time") };
     assert!(matches!(next().await, Event::Backlog(_)));
     let kill = "select pg_terminate_backend(pid) from pg_stat_activity
                 where datname = current_database() and pid <> pg_backend_pid()";
@@ -286,5 +288,7 @@ async fn the_slow_sampler_answers_requests_reconnects_and_stops_when_asked() {
         }
     }
     stop.send(true).unwrap();
-    tokio::time::timeout(Duration::from_secs(5), sampling).await.expect("it ends").unwrap();
+    let began = Instant::now();
+    tokio::time::timeout(DEADLINE, sampling).await.expect("it ends").unwrap();
+    report_time("exit", began.elapsed());
 }

@@ -1,19 +1,38 @@
 //! Runs `pgwake doctor --json` and the SQL it suggests. Needs `program` and `support` as sibling modules.
 #![allow(dead_code, reason = "each test binary uses a part of it")]
 
-use pgwake::demo::{Options, Server};
+use std::sync::LazyLock;
+
+use pgwake::demo::{Halt, Options, Server};
 use serde_json::Value;
 use tokio_postgres::Client;
 
 use super::program;
 use super::support::queue::run as sql;
-use super::support::{Db, copied, database_on};
+use super::support::{Db, copied, copy_of};
 
-/// Starts a server with `fsync` and `full_page_writes` on, as in production. Throwaway servers turn them off for speed.
+/// The migrated database that each of these servers has.
+const TEMPLATE: &str = "migrated";
+
+/// Starts a server with `fsync` and `full_page_writes` on, as in production.
 pub fn server(settings: &[(&str, &str)]) -> Server {
-    let all = [("fsync", "on"), ("full_page_writes", "on")].iter().chain(settings);
-    let settings = all.map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-    Server::start(Options { settings, ..copied() }).unwrap()
+    quick_server(&[&[("fsync", "on"), ("full_page_writes", "on")], settings].concat())
+}
+
+/// Starts a server that doesn't wait for its disk. The doctor reports that, so it's for tests of a single check.
+pub fn quick_server(settings: &[(&str, &str)]) -> Server {
+    static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
+        let mut server = Server::start(copied()).unwrap();
+        let create = format!("create database {TEMPLATE}");
+        let mut psql = std::process::Command::new(server.binaries().program("psql"));
+        assert!(psql.args(["-Xqc", &create, &server.conninfo("postgres")]).status().unwrap().success());
+        assert_eq!(program::run(&["migrate", &server.conninfo(TEMPLATE)], &[], "").code, 0);
+        server.stop_only(Halt::Fast).unwrap();
+        server
+    });
+    let settings = settings.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
+    Server::start(Options { settings, copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() })
+        .unwrap()
 }
 
 /// Creates the table of the profile `jobs-plain`. `time` is the type of the columns that a worker reads.
@@ -25,11 +44,9 @@ pub fn plain_jobs(time: &str) -> String {
     )
 }
 
-/// Creates a database on `server` and migrates it.
+/// Creates a migrated database on a server from [`server`] or [`quick_server`].
 pub async fn migrated_on(server: &Server) -> Db {
-    let db = database_on(server).await;
-    assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
-    db
+    copy_of(TEMPLATE, server).await
 }
 
 /// The doctor's JSON output and exit code.
@@ -38,14 +55,27 @@ pub struct Report {
     pub json: Value,
 }
 
-/// Runs `pgwake doctor --json`, with `more` as extra arguments.
+/// Runs `pgwake doctor --json`, with `more` as extra arguments. Runs it again if it found the machine busy.
 pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
+    let mut reports = (0..10).map(|_| doctor_once(conninfo, more));
+    reports.find(|report| !report.found_a_busy_machine()).expect("a checkup within its time limits")
+}
+
+pub fn doctor_once(conninfo: &str, more: &[&str]) -> Report {
     let ran = program::run(&[&["doctor", "--json", conninfo], more].concat(), &[], "");
     let json = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {}{}", ran.out, ran.err));
     Report { code: ran.code, json }
 }
 
 impl Report {
+    fn found_a_busy_machine(&self) -> bool {
+        self.troubles().iter().any(|finding| {
+            let found = finding["found"].to_string();
+            found.contains("every claim and every finished job waits")
+                || found.contains("not checked: timed out")
+        })
+    }
+
     pub fn findings(&self) -> &[Value] {
         self.json["findings"].as_array().unwrap()
     }

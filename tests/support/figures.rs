@@ -35,6 +35,11 @@ pub fn report_time(figure: &str, time: Duration) {
     report(figure, time.as_secs_f64() * 1000.0);
 }
 
+/// Tells the benchmark that this server is too old for the test.
+pub fn report_skipped() {
+    report("skipped", 1.0);
+}
+
 /// Runs all cases at once. The benchmark runs them in turn, so that they don't slow each other down.
 pub async fn side_by_side(cases: impl IntoIterator<Item = impl Future<Output = ()>>) {
     if is_benchmark() {

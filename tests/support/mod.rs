@@ -36,13 +36,16 @@ pub fn server() -> &'static Server {
 
 /// Options for a server that starts from a copy of a cluster. Creating a cluster takes ten times as long.
 pub fn copied() -> Options {
-    static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
-        let options = Options { password: Some(PASSWORD.clone()), ..Options::default() };
-        let mut server = Server::start(options).expect("a throwaway server");
-        server.stop_only(Halt::Fast).expect("a stop");
-        server
-    });
+    static CLUSTER: LazyLock<Server> = LazyLock::new(|| stopped_cluster(&PASSWORD));
     Options { copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() }
+}
+
+/// A new cluster to copy, whose superuser has this password.
+pub fn stopped_cluster(password: &str) -> Server {
+    let options = Options { password: Some(password.to_owned()), ..Options::default() };
+    let mut server = Server::start(options).expect("a throwaway server");
+    server.stop_only(Halt::Fast).expect("a stop");
+    server
 }
 
 /// The process that removes the server's folder when this process is gone.

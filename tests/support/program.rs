@@ -7,16 +7,16 @@ use std::num::NonZero;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
 /// Long enough for two busy cores. A passing test never waits this long.
-pub const LIMIT: Duration = Duration::from_secs(30);
+pub const LIMIT: Duration = Duration::from_secs(60);
 
 /// Longer than any test runs the binary.
-const ENDLESS: Duration = Duration::from_secs(120);
+const ENDLESS: Duration = Duration::from_secs(300);
 
 /// The exit code and output of a run.
 #[derive(Debug)]
@@ -26,8 +26,39 @@ pub struct Ran {
     pub err: String,
 }
 
-fn home() -> PathBuf {
-    PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("home-{}", std::process::id()))
+/// Whether pgwake gets generous time limits. Other test binaries and the benchmark need the default ones.
+fn is_patient() -> bool {
+    let folders = ["commands", "dashboard", "demo", "hostile", "promises", "sampler", "traps"];
+    folders.contains(&env!("CARGO_CRATE_NAME")) && std::env::var_os("PGWAKE_FIGURES").is_none()
+}
+
+/// Gives `check` a generous time limit, unless the test sets one.
+fn with_patience<'a>(args: &[&'a str]) -> Vec<&'a str> {
+    let sets_a_limit = args.iter().any(|arg| *arg == "-t" || arg.starts_with("--timeout"));
+    match args {
+        ["check", rest @ ..] if is_patient() && !sets_a_limit => [&["check", "-t", "200s"], rest].concat(),
+        _ => args.to_vec(),
+    }
+}
+
+/// With these settings, a busy machine doesn't turn figures into unknowns, or claims into a finding.
+const PATIENT_SETTINGS: &str =
+    "[sampling]\nprobe_timeout = '5s'\nbudget = 0.25\n[thresholds]\nclaim_p99 = '1h'\n";
+
+/// The home folder of every run of this test binary.
+pub fn home() -> PathBuf {
+    static HOME: LazyLock<PathBuf> = LazyLock::new(|| {
+        let home = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("home-{}", std::process::id()));
+        let config = home.join(".config/pgwake");
+        // An earlier test binary may have had the same pid.
+        let _ = std::fs::remove_dir_all(&config);
+        if is_patient() {
+            std::fs::create_dir_all(&config).unwrap();
+            std::fs::write(config.join("config.toml"), PATIENT_SETTINGS).unwrap();
+        }
+        home
+    });
+    HOME.clone()
 }
 
 /// The environment for the binary. Only `PATH` comes from the user's own.
@@ -56,7 +87,7 @@ pub fn run(args: &[&str], env: &[(&str, &str)], input: &str) -> Ran {
 /// Runs the binary without a terminal. After `limit` it's killed, and the exit code is -1.
 pub fn run_within(limit: Duration, args: &[&str], env: &[(&str, &str)], input: &str) -> Ran {
     let mut child = Command::new(env!("CARGO_BIN_EXE_pgwake"))
-        .args(args)
+        .args(with_patience(args))
         .env_clear()
         .envs(clean_env())
         .envs(env.iter().copied())

@@ -19,15 +19,34 @@ fn outside_public() -> Vec<Command> {
     WRITING.iter().filter(|command| !command.line.contains("jobs-plain")).cloned().collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_command_calls_a_function_or_operator_in_public() {
+/// A database with the traps in `public`, our own queues and those of the libraries.
+async fn with_all_queues() -> (Db, Findings) {
     let db = scene::database().await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
     add_libraries(&db).await;
-    for role in READERS {
-        run_all(&db, role, READING, &[], &mut findings).await;
-    }
+    (db, findings)
+}
+
+async fn assert_reading_springs_no_trap(role: &str) {
+    let (db, mut findings) = with_all_queues().await;
+    run_all(&db, role, READING, &[], &mut findings).await;
+    findings.judge();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public() {
+    assert_reading_springs_no_trap("postgres").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_command_that_reads_as_a_watcher_calls_a_function_or_operator_in_public() {
+    assert_reading_springs_no_trap("watcher").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_command_that_writes_calls_a_function_or_operator_in_public() {
+    let (db, mut findings) = with_all_queues().await;
     run_all(&db, "postgres", WRITING, &[], &mut findings).await;
     for (profile, id) in LIBRARIES {
         run_all(&db, "postgres", &on_library(profile, *id), &[], &mut findings).await;
@@ -37,10 +56,7 @@ async fn no_command_calls_a_function_or_operator_in_public() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_screen_calls_a_function_or_operator_in_public() {
-    let db = scene::database().await;
-    let mut findings = Findings::default();
-    migrate_and_fill(&db, &mut findings).await;
-    add_libraries(&db).await;
+    let (db, mut findings) = with_all_queues().await;
     for role in READERS {
         for profile in ["jobs", "jobs-plain", "river", "solid-queue"] {
             tour(&db, role, profile, &mut findings).await;

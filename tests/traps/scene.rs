@@ -8,7 +8,7 @@ use tokio_postgres::Client;
 use super::program::Ran;
 use super::relations::{FOREIGN, GRAPHILE, QUEUE, SERVER, Trap};
 use super::support::queue::{PLAIN, by_hand};
-use super::support::{DEADLINE, Db, connect, database_on, wait_until};
+use super::support::{DEADLINE, Db, connect, copy_of, database_on, wait_until};
 
 /// The roles that run the commands: a superuser, and a role that can read all tables.
 pub const READERS: [&str; 2] = ["postgres", "watcher"];
@@ -58,10 +58,8 @@ pub async fn database() -> Db {
 /// A fresh database without the traps of template1, in which mallory may create schemas.
 pub async fn bare_database() -> Db {
     let server = server().await;
-    let db = database_on(server).await;
+    let db = copy_of("template0", server).await;
     let admin = connect(&server.conninfo("postgres")).await;
-    sql(&admin, &format!("drop database {}", db.name)).await;
-    sql(&admin, &format!("create database {} template template0", db.name)).await;
     sql(&admin, &format!("grant create on database {} to mallory", db.name)).await;
     sql(&session(&db, "postgres").await, "grant create on schema public to public").await;
     sql(&session(&db, "mallory").await, include_str!("record.sql")).await;

@@ -8,6 +8,8 @@ mod role;
 pub use collection::Themes;
 pub use role::Role;
 
+use std::sync::LazyLock;
+
 use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Modifier, Style};
 
@@ -36,7 +38,8 @@ pub struct Theme {
 
 impl Theme {
     pub fn load(name: &str) -> Result<Self, ThemeError> {
-        Themes::built_in().get(name)
+        static BUILT_IN: LazyLock<Themes> = LazyLock::new(Themes::built_in);
+        BUILT_IN.get(name)
     }
 
     fn from_file(file: &File) -> Result<Self, ThemeError> {

@@ -1,0 +1,83 @@
+//! Demos and servers that leave the processor to each other.
+
+use std::ops::Deref;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use pgwake::demo::{Demo, DemoOptions, Halt, Options, Server};
+use pgwake::model::Fault;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio_postgres::Client;
+
+use crate::program;
+use crate::support::figures::sized;
+use crate::support::queue::{number, run};
+use crate::support::{DEADLINE, wait_until};
+
+/// With more demos at once, their workers fall behind on a busy machine.
+static TURNS: Semaphore = Semaphore::const_new(5);
+
+/// Options for a server whose new databases are migrated already.
+pub fn server() -> Options {
+    static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
+        let mut server = Server::start(Options::default()).unwrap();
+        let ran = program::run(&["migrate", &server.conninfo("template1")], &[], "");
+        assert_eq!(ran.code, 0, "{ran:?}");
+        server.stop_only(Halt::Fast).unwrap();
+        server
+    });
+    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() }
+}
+
+/// A demo with few jobs, whose doomed worker crashes only when a test injects that fault.
+pub fn options() -> DemoOptions {
+    let usual = DemoOptions::default();
+    DemoOptions {
+        server: server(),
+        rate: sized(12.0, usual.rate),
+        doomed_life: Duration::from_secs(3600),
+        lesson_patience: DEADLINE,
+        ..usual
+    }
+}
+
+/// A demo that has waited for its turn.
+pub struct Running {
+    demo: Demo,
+    _turn: SemaphorePermit<'static>,
+}
+
+impl Running {
+    pub async fn start(options: DemoOptions) -> Self {
+        let turn = TURNS.acquire().await.unwrap();
+        Self { demo: Demo::start(options).await.expect("a demo"), _turn: turn }
+    }
+
+    pub async fn shutdown(self) {
+        self.demo.shutdown().await.unwrap();
+    }
+
+    /// Crashes the doomed worker once it has jobs. Returns what the demo says about it.
+    pub async fn crash_worker(&self, client: &Client) -> String {
+        let add = r#"select pgwake.enqueue('mail', '{"ms": 400}') from generate_series(1, 20)
+                     where (select count(*) from pgwake.jobs where status = 'ready' and run_at <= now()) < 6"#;
+        let running =
+            "select count(*) from pgwake.jobs where status = 'running' and locked_by = 'doomed-1'";
+        let reported = "select count(*) from pgwake.workers where name = 'doomed-1' and ledger = 'jobs'";
+        wait_until("the doomed worker has jobs", DEADLINE, async || {
+            (number(client, reported).await > 0).then_some(())?;
+            run(client, add).await;
+            (number(client, running).await > 0).then_some(())
+        })
+        .await;
+        self.inject(Fault::CrashWorker).await.unwrap()
+    }
+}
+
+impl Deref for Running {
+    type Target = Demo;
+
+    fn deref(&self) -> &Demo {
+        &self.demo
+    }
+}
