@@ -18,8 +18,8 @@ async fn a_healthy_installation_passes_for_the_watcher_and_the_operator() {
         &admin,
         "create role alice login; grant pgwake_watcher to alice; create role bob login; grant pgwake_operator to bob;
          grant pg_read_all_stats to pgwake_watcher;
-         insert into pgwake.workers (name, ledger, host, pid, version)
-         select 'w', l, 'h', 1, $$0.1.0$$ from unnest(array['jobs', 'outbox']) l",
+         insert into pgwake.workers (name, ledger, host, pid, version, seen_at)
+         select 'w', l, 'h', 1, $$0.1.0$$, now() + interval '1 h' from unnest(array['jobs', 'outbox']) l",
     )
     .await;
     sql(

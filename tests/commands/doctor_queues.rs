@@ -1,15 +1,15 @@
 //! `pgwake doctor` on problems that build up over time: dead rows, old workers, a newer schema, a filling notification
 //! queue.
 
-use crate::checkup::{Report, doctor, migrated_on, paste, plain_jobs, quick_server, server};
+use crate::checkup::{Report, doctor, doctor_once, migrated_on, paste, plain_jobs, quick_server, server};
 use crate::support::queue::run as sql;
 use crate::support::{DEADLINE, database_on, wait_until};
 
 /// Runs the doctor until `check` reports a problem, because the server's statistics lag behind.
 async fn until(conninfo: &str, more: &[&str], check: &str) -> Report {
     wait_until(check, DEADLINE, async || {
-        let report = doctor(conninfo, more);
-        report.has_trouble(check).then_some(report)
+        let report = doctor_once(conninfo, more);
+        (report.has_trouble(check) && !report.has_timed_out(check)).then_some(report)
     })
     .await
 }
@@ -57,7 +57,8 @@ async fn version_mismatches_and_a_per_row_trigger_are_reported() {
     let admin = db.connect().await;
     sql(
         &admin,
-        "insert into pgwake.workers (name, ledger, host, pid, version) values ('old-one', 'jobs', 'h', 1, '0.0.1');
+        "insert into pgwake.workers (name, ledger, host, pid, version, seen_at)
+         values ('old-one', 'jobs', 'h', 1, '0.0.1', now() + interval '1 h');
          insert into pgwake.schema_history (version, name, applied_on, checksum) values (99, 'later', '', '0');
          create function public.tell() returns trigger language plpgsql as
            $$begin perform pg_notify('pgwake_work', ''); return new; end$$;

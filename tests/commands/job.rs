@@ -25,7 +25,8 @@ async fn each_job_that_does_not_run_has_its_reason() {
         let ran = why(what);
         assert!(ran.code == 0 && ran.out.contains(part), "{part}: {ran:?}");
     }
-    let other = "insert into pgwake.workers (name, ledger, host, pid, version, types) values ('w', 'jobs', 'h', 1, '0', '{pdf}')";
+    let other = "insert into pgwake.workers (name, ledger, host, pid, version, types, seen_at)
+                 values ('w', 'jobs', 'h', 1, '0', '{pdf}', now() + interval '1 h')";
     sql(&client, other).await;
     assert!(why("3").out.contains("no worker claims jobs of type mail"), "{:?}", why("3"));
     let ran = why("nothing");
@@ -76,7 +77,8 @@ async fn a_rare_type_is_found_in_a_backlog_with_its_position_and_its_lock() {
         &client,
         "insert into pgwake.jobs (job_type, run_at) select 'mail', now() - interval '1 h' from generate_series(1, 20000);
          insert into pgwake.jobs (job_type) values ('rare');
-         insert into pgwake.workers (name, ledger, host, pid, version) values ('w', 'jobs', 'h', 1, '0');
+         insert into pgwake.workers (name, ledger, host, pid, version, seen_at)
+         values ('w', 'jobs', 'h', 1, '0', now() + interval '1 h');
          insert into pgwake.jobs (job_type, status, attempts, locked_by, locked_until, lease_token)
          values ('mail', 'running', 1, 'w', now() + interval '1 h', gen_random_uuid())",
     )

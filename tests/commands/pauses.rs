@@ -10,7 +10,8 @@ async fn a_paused_type_raises_no_alert_and_is_claimed_after_a_resume() {
     sql(
         &client,
         "insert into pgwake.jobs (job_type, run_at) values ('mail', now() - interval '1 h');
-         insert into pgwake.workers (name, ledger, host, pid, version) values ('w', 'jobs', 'h', 1, '0')",
+         insert into pgwake.workers (name, ledger, host, pid, version, seen_at)
+         values ('w', 'jobs', 'h', 1, '0', now() + interval '1 h')",
     )
     .await;
     let pgwake =

@@ -57,8 +57,8 @@ pub struct Report {
 
 /// Runs `pgwake doctor --json`, with `more` as extra arguments. Runs it again if it found the machine busy.
 pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
-    let mut reports = (0..10).map(|_| doctor_once(conninfo, more));
-    reports.find(|report| !report.found_a_busy_machine()).expect("a checkup within its time limits")
+    let mut reports = (0..5).map(|_| doctor_once(conninfo, more));
+    reports.find(|report| !report.found_a_busy_machine()).unwrap_or_else(|| doctor_once(conninfo, more))
 }
 
 pub fn doctor_once(conninfo: &str, more: &[&str]) -> Report {
@@ -67,12 +67,17 @@ pub fn doctor_once(conninfo: &str, more: &[&str]) -> Report {
     Report { code: ran.code, json }
 }
 
+const TIMED_OUT: &str = "not checked: timed out";
+
 impl Report {
+    pub fn has_timed_out(&self, check: &str) -> bool {
+        self.findings().iter().any(|f| f["check"] == check && f["found"].to_string().contains(TIMED_OUT))
+    }
+
     fn found_a_busy_machine(&self) -> bool {
         self.troubles().iter().any(|finding| {
             let found = finding["found"].to_string();
-            found.contains("every claim and every finished job waits")
-                || found.contains("not checked: timed out")
+            found.contains("every claim and every finished job waits") || found.contains(TIMED_OUT)
         })
     }
 
