@@ -59,7 +59,7 @@ pub struct Clients {
     pub seen_reconnects: Reading<u64>,
     /// Read only for queues whose workers don't report.
     pub claims: Reading<ClaimRates>,
-    /// Read only while jobs wait, or half of the server's connections are in use.
+    /// Read only while jobs wait, or few connections are left.
     pub limits: Reading<Vec<ConnectionLimit>>,
     /// The notification queue was empty in the sample before, so its entries may still be on their way.
     pub is_usage_new: bool,

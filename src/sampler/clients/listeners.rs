@@ -19,8 +19,8 @@ const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
 /// A session may start while a pass reads the list.
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
 
-/// Lists the sessions whose last statement mentions LISTEN, those in $1, and those that started after $2. pgwake's
-/// own listeners are left out, because its workers report their reconnects.
+/// Lists the sessions in $1, and those that have started or mentioned LISTEN after $2. pgwake's own listeners are
+/// left out, because its workers report their reconnects.
 fn sql() -> String {
     format!(
         "select pid, backend_start, coalesce(host(client_addr), 'the local socket'), {user}, application_name,
@@ -29,7 +29,8 @@ fn sql() -> String {
          from (select a.*, h.head, coalesce(encode(h.head, 'escape') ilike '%listen%', false) as mentions
                from pg_stat_activity a, lateral (select {head}) h(head)
                where backend_type = 'client backend' and pid <> pg_backend_pid()
-                 and backend_start is not null and application_name !~ '/(listen|stats)$') a
+                 and backend_start is not null and application_name !~ '/(listen|stats)$'
+                 and ($2 is null or greatest(state_change, backend_start) > $2 or pid = any ($1))) a
          where mentions or pid = any ($1) or backend_start > $2
          order by backend_start limit {MAX_SESSIONS}",
         user = raw_text("usename::text", 512),

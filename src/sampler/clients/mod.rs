@@ -275,7 +275,13 @@ fn explain_missing_reports(queue: &Queue, sample: &mut Sample, state: &mut Queue
 
 /// Whether a limit on connections may be reached, or may be the reason why jobs wait.
 fn may_lack_connections(sample: &Sample) -> bool {
-    let waits = sample.vitals.oldest_ready.current().copied().flatten().is_some_and(|age| age >= 0.3);
-    let has_expired = sample.counts.expired.current().is_some_and(|expired| *expired > 0);
-    waits || has_expired || sample.connections.current().is_some_and(|(used, most)| used * 2 >= *most)
+    const WAITS_S: f64 = 1.0;
+    /// More slots than a server reserves.
+    const FEW_SLOTS: i64 = 30;
+    let figure = |reading: &Reading<Option<f64>>| reading.current().copied().flatten().unwrap_or(0.0);
+    figure(&sample.vitals.oldest_ready) >= WAITS_S
+        || figure(&sample.vitals.fallback_share) > 0.0
+        || sample.counts.expired.current().is_some_and(|expired| *expired > 0)
+        || sample.connections.current().is_some_and(|(used, most)| most - used <= FEW_SLOTS)
+        || sample.clients.limits.current().is_some_and(|reached| !reached.is_empty())
 }
