@@ -9,6 +9,7 @@
 //! | `large` | the figures of `idle`, with 10,000 leases and 500 workers in the queue | |
 //! | `key` | key to frame, before and while every query hangs | 50 ms |
 //! | `pass` | database time of a fast pass on queues of ROWS rows (default 100,000 and 1,000,000) | |
+//! | `library` | the figures of `pass` and `idle` on a bloated Oban table of ROWS rows | 5 ms, 1 % |
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -17,6 +18,7 @@ mod fixtures;
 mod frame;
 mod hour;
 mod key;
+mod library;
 mod server;
 mod terminal;
 
@@ -33,7 +35,8 @@ fn main() {
     let wanted = |part: &str| {
         if parts.is_empty() { rows.is_empty() || part == "pass" } else { parts.iter().any(|p| *p == part) }
     };
-    let [start, idle, large, key, pass] = ["start", "idle", "large", "key", "pass"].map(wanted);
+    let [start, idle, large, key, pass, library] =
+        ["start", "idle", "large", "key", "pass", "library"].map(wanted);
     if wanted("frame") {
         frame::all();
     }
@@ -43,8 +46,8 @@ fn main() {
     if rows.is_empty() {
         rows = vec![100_000, 1_000_000];
     }
-    if start || idle || large || key || pass {
-        server::all(server::Wanted { start, idle, large, key, pass }, &rows);
+    if start || idle || large || key || pass || library {
+        server::all(server::Wanted { start, idle, large, key, pass, library }, &rows);
     }
 }
 

@@ -8,7 +8,7 @@ use pgwake::sampler::{Sampler, Setup};
 use tokio_postgres::NoTls;
 
 use crate::terminal::Running;
-use crate::{cpu, key, memory, ms, quantile};
+use crate::{cpu, key, library, memory, ms, quantile};
 
 /// The number of starts to take the median of.
 const STARTS: usize = 11;
@@ -24,6 +24,7 @@ pub struct Wanted {
     pub large: bool,
     pub key: bool,
     pub pass: bool,
+    pub library: bool,
 }
 
 pub fn all(wanted: Wanted, rows: &[u64]) {
@@ -61,6 +62,15 @@ pub fn all(wanted: Wanted, rows: &[u64]) {
             for n in rows {
                 fast_pass(&conninfo, &db, *n).await;
             }
+        }
+        for n in rows.iter().filter(|_| wanted.library) {
+            admin.batch_execute(&format!("create database oban_{n}")).await.unwrap();
+            let conninfo = server.conninfo(&format!("oban_{n}"));
+            let db = connect(&conninfo).await;
+            db.batch_execute("create extension pg_stat_statements").await.unwrap();
+            library::fill(&db, *n).await;
+            watched(&format!("Oban, {n} rows"), &conninfo, &db).await;
+            library::statements(&conninfo, &db).await;
         }
     });
 }

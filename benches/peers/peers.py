@@ -72,7 +72,7 @@ def pgwake(name: str, keeps: str, version: str, settings: dict[str, object]) -> 
 #: Each queue's default batching, with 10 jobs at a time. 0 and -1 switch a local queue or a delay off.
 DEFAULTS: dict[str, dict[str, object]] = {
     "pgwake": {"batch": 10, "concurrency": 10, "sessions": 1},
-    "graphile_worker (crate)": {"concurrency": 10, "size": 0, "delay": 0, "pool": 20},
+    "graphile_worker (crate)": {"concurrency": 10, "size": 0, "delay": 0, "pool": 20, "poll": 1000},
     "graphile-worker (npm)": {"jobs": 10, "pool": 10, "size": -1, "delay": -1},
     "pg-boss": {"batch": 1, "workers": 10, "poll": 2000},
     # It refuses fewer tasks than two batches.
@@ -81,8 +81,8 @@ DEFAULTS: dict[str, dict[str, object]] = {
 
 
 def at_defaults(peer: Peer) -> Peer:
-    # Each worker of pg-boss fetches one job and then waits for its next poll.
-    most_jobs = 50 if peer.name == "pg-boss" else 20_000
+    # In these two, each of the 10 slots fetches one job of a backlog and then waits for the next poll.
+    most_jobs = 40 if peer.name in ("pg-boss", "graphile_worker (crate)") else 20_000
     return replace(peer, settings=DEFAULTS[peer.name], at_defaults=True, most_jobs=most_jobs)
 
 

@@ -140,7 +140,6 @@ pub const SCENARIOS: &[Scenario] = &[
         "a_worker_sends_heartbeats_and_claims_nothing",
         &[ms("headline", 60_000.0), FIRST_RUN],
     ),
-    scenario("demo", "workers_of_a_library_do_not_hear_wake_ups", &[ms("headline", 15_000.0), FIRST_RUN]),
     scenario("demo", "lessons::", &[ms("the lesson", 30_000.0)]),
     scenario("demo", "late_commit_passes_with_network_latency", &[ms("recovery", 3_000.0)]),
     scenario("demo", "wakeups_lost_catches_a_worker", &[ms("recovery", 4_000.0)]),

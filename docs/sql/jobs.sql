@@ -6,10 +6,157 @@ select count(*) from (select * from (
 (select 1 from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and ((t."run_at"))::timestamptz < $2 limit $1)
 ) a limit $1) capped;
 
+-- attempts_1
+-- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
+with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
+  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), h.outcome::text,
+          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+          h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
+   from (select t."id", null::text, t."job_type",
+          case when ((t."status" = 'done')) then 'succeeded' when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then 'failed' end,
+          coalesce(t."finished_at", case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then t."started_at" end), greatest(t."run_at", t."created_at"), t."started_at", (t."attempts"::int8)::int8,
+          case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then (t."last_error")::text end
+   from (
+     (select * from "pgwake"."jobs" t order by t."id" desc limit $1)
+     union all
+     (select * from "pgwake"."jobs" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."jobs" t where false) union all (select t."id" as id from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1) union all (select t."id" as id from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit 1)) r order by r.id desc limit 1)
+        and t."id" < (select t."id" from "pgwake"."jobs" t order by t."id" desc offset $1 - 1 limit 1)
+      order by t."id" desc limit $1)
+   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+  union all
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+), bounds as (
+  select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
+         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
+  from seen where not waits
+), ended as materialized (
+  select s.*, b.reach, b.success,
+         coalesce(min(ago) filter (where outcome = 'succeeded') over (partition by kind), 'infinity') as type_success
+  from seen s, bounds b
+  where outcome is not null or waits
+), starts as (
+  select count(*) as n, min(at) as last, max(at) as first,
+         max(least(before - at, due - at)) filter (where before is not null) as pause
+  from (select coalesce(started, ago) as at, due, lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc) as before
+        from ended where not waits and ago is not null) s
+), ids as materialized (
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
+    and length(job) between 1 and 18
+  group by job
+), failed_ids as (
+  select min(id) as first, max(id) as last from (select id from ids where failed order by id desc limit 10) f
+), types as (
+  select kind,
+         count(*) filter (where outcome = 'succeeded' and ago between -10 and least(reach, 10)),
+         count(*) filter (where outcome = 'failed' and ago between -10 and least(reach, 10)),
+         count(*) filter (where outcome = 'succeeded' and ago <= least(reach, 60)),
+         count(*) filter (where outcome = 'failed' and ago <= least(reach, 60)),
+         min(ago) filter (where outcome = 'succeeded'),
+         min(ago) filter (where outcome = 'failed'),
+         count(distinct job) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
+         max(ago) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
+         count(distinct job) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
+         max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
+         count(*) filter (where waits),
+         count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
+         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         count(started - ago) filter (where not waits),
+         max(started - ago) filter (where not waits),
+         max(due - started) filter (where not waits)
+  from ended group by kind
+  order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
+  limit $2
+)
+select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.runs, t.longest_run, t.longest_wait,
+       b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
+       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
+             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+     bounds b, starts s, failed_ids f;
+
+-- attempts_2
+-- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
+with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+), bounds as (
+  select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
+         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
+  from seen where not waits
+), ended as materialized (
+  select s.*, b.reach, b.success,
+         coalesce(min(ago) filter (where outcome = 'succeeded') over (partition by kind), 'infinity') as type_success
+  from seen s, bounds b
+  where outcome is not null or waits
+), starts as (
+  select count(*) as n, min(at) as last, max(at) as first,
+         max(least(before - at, due - at)) filter (where before is not null) as pause
+  from (select coalesce(started, ago) as at, due, lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc) as before
+        from ended where not waits and ago is not null) s
+), ids as materialized (
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
+    and length(job) between 1 and 18
+  group by job
+), failed_ids as (
+  select min(id) as first, max(id) as last from (select id from ids where failed order by id desc limit 10) f
+), types as (
+  select kind,
+         count(*) filter (where outcome = 'succeeded' and ago between -10 and least(reach, 10)),
+         count(*) filter (where outcome = 'failed' and ago between -10 and least(reach, 10)),
+         count(*) filter (where outcome = 'succeeded' and ago <= least(reach, 60)),
+         count(*) filter (where outcome = 'failed' and ago <= least(reach, 60)),
+         min(ago) filter (where outcome = 'succeeded'),
+         min(ago) filter (where outcome = 'failed'),
+         count(distinct job) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
+         max(ago) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
+         count(distinct job) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
+         max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
+         count(*) filter (where waits),
+         count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
+         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         count(started - ago) filter (where not waits),
+         max(started - ago) filter (where not waits),
+         max(due - started) filter (where not waits)
+  from ended group by kind
+  order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
+  limit $2
+)
+select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.runs, t.longest_run, t.longest_wait,
+       b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
+       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
+             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+     bounds b, starts s, failed_ids f;
+
+-- became_due
+select (select count(*) from (select from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."run_at") > now() - interval '10 seconds' limit $1) new);
+
 -- causes
-select left(s.cause, 512), count(*), count(distinct s.kind), left(min(s.kind), 512), min(s.ended), max(s.ended), (sum(count(*)) over ())::int8
-from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended from (
-(select coalesce((t."job_type")::text, '') as kind, (t."last_error")::text as error, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as ended from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
+select left(s.cause, 512), count(*), count(distinct s.kind), left(min(s.kind), 512), min(s.ended), max(s.ended),
+       (sum(count(*) filter (where not s.waits)) over ())::int8, count(*) filter (where s.waits)
+from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended, f.waits from (
+(select coalesce((t."job_type")::text, '') as kind, (t."last_error")::text as error, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as ended, false as waits from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
+union all
+(select coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
+union all
+(select coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
 ) f) s
 group by s.cause
 order by 2 desc, s.cause
@@ -1156,6 +1303,21 @@ select * from did where (select count(set_config('search_path', current_setting(
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
+
+-- repeats
+select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, left(r.error, 512), count(*) over ()
+from (
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200)
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8 >= 2)
+  union all
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200)
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or null::int8 >= 2)
+  union all
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200)
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or null::int8 >= 2)
+) r(id, kind, attempts, lost, error)
+order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
+limit $2;
 
 -- retry
 with pgwake_found as materialized (

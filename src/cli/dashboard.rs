@@ -78,6 +78,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         conninfo: resolve_conninfo(connect, text, args.listen.clone())?,
         sampling: found.settings.sampling,
         thresholds: found.settings.thresholds,
+        limits: found.settings.limits.clone(),
         read_only: read_only.clone(),
     };
     let (handler, why_none) = match JobHandler::find(args.handler, &[], None, &found.settings.handling) {

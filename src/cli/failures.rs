@@ -65,7 +65,7 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
     for cause in &found.causes {
         let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
         let about = describe_cause(cause, backlog.taken_at, clock);
-        text += &format!("  {}: {}, {about}\n", cause.cause, counted(cause.jobs, "job"));
+        text += &format!("  {}: {}, {about}\n", cause.cause, counted(cause.all_jobs(), "job"));
     }
     text + &format!("to retry one carefully: pgwake job retry --careful --cause TEXT{options}\n")
 }

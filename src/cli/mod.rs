@@ -231,6 +231,7 @@ fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>
     if found.is_empty() {
         found = known;
     }
+    set_rescue_times(&mut found, &settings::load(connect)?.settings.limits)?;
     if let Some(queue) = &connect.queue {
         for profile in &mut found {
             if profile.library.as_ref().is_some_and(|l| l.job.queue.is_some()) {
@@ -276,6 +277,22 @@ fn known_profiles(connect: &Connect) -> Result<Vec<Profile>, Failure> {
     Ok(known)
 }
 
+/// Applies `rescue_after` from the configuration file.
+fn set_rescue_times(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
+    for limits in limits {
+        let profile = profiles.iter_mut().find(|profile| profile.name == limits.queue);
+        if let Some((profile, seconds)) = profile.zip(limits.rescue_after_s)
+            && !profile.set_rescue_after(seconds.ceil() as u64)
+        {
+            return Err(Failure::usage(format!(
+                "limits.{}.rescue_after: this queue's leases don't end after a time that can be set; remove the key",
+                profile.name
+            )));
+        }
+    }
+    Ok(())
+}
+
 fn sampler_setup(connect: &Connect, text: Option<String>) -> Result<sampler::Setup, Failure> {
     let settings = settings::load(connect)?.settings;
     Ok(sampler::Setup {
@@ -283,6 +300,7 @@ fn sampler_setup(connect: &Connect, text: Option<String>) -> Result<sampler::Set
         conninfo: resolve_conninfo(connect, text, None)?,
         sampling: settings.sampling,
         thresholds: settings.thresholds,
+        limits: settings.limits,
         read_only: None,
     })
 }

@@ -7,8 +7,11 @@ use tokio::time::sleep;
 
 use super::watched::Watched;
 use super::{Connect, Outcome, print_to_reader, sampler_setup};
-use crate::export;
 use crate::text::parse_time;
+use crate::{export, queue};
+
+/// How often `--watch` counts the ready jobs by type, as the dashboard does.
+const TYPES_EVERY: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
@@ -31,6 +34,7 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
     let backlog_interval = setup.sampling.slow_interval;
     let (mut watched, mut slow) = Watched::in_full(connect, setup).await?;
     let mut last_backlog = Instant::now();
+    let mut last_types = last_backlog;
     loop {
         let (server, samples, tracker) = (watched.sampler.server(), &watched.samples, &watched.tracker);
         let text = if args.json {
@@ -52,6 +56,11 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
             let backlogs = slow.pass().await.unwrap_or_default();
             backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
             last_backlog = Instant::now();
+            last_types = last_backlog;
+        } else if last_types.elapsed() >= TYPES_EVERY && watched.samples.len() <= queue::BATCH {
+            let waiting = watched.sampler.read_waiting(&watched.samples).await;
+            waiting.into_iter().for_each(|backlog| watched.tracker.set_ready(backlog));
+            last_types = Instant::now();
         }
     }
 }

@@ -6,6 +6,7 @@ use toml::Value;
 
 use super::Keymap;
 use super::keys::{self, Action, KEYS, Key};
+use super::limits;
 use super::reader::{ConfigError, Entry, Mistake, Section};
 use super::settings::{HandlerKind, Settings};
 use super::settings_table::{SECTIONS, SETTINGS};
@@ -31,6 +32,7 @@ impl Settings {
             match name.as_str() {
                 "keys" => settings.keys = keymap(section, *line)?,
                 "targets" => settings.targets = targets(section)?,
+                "limits" => settings.limits = limits::read(section)?,
                 _ if SECTIONS.iter().any(|(s, _)| s == name) => {
                     if let Some((inner, line, _)) = section.sections.first() {
                         return Err((Some(*line), format!("{name}.{inner}: unknown table")));
@@ -40,7 +42,7 @@ impl Settings {
                     }
                 }
                 _ => {
-                    let known = SECTIONS.iter().map(|(s, _)| *s).chain(["keys", "targets"]);
+                    let known = SECTIONS.iter().map(|(s, _)| *s).chain(["keys", "targets", "limits"]);
                     let near = did_you_mean(name, known.filter(|s| !s.is_empty()));
                     return Err((Some(*line), format!("[{name}]: unknown table{near}")));
                 }
@@ -82,6 +84,7 @@ impl Settings {
                 b.keys.iter().map(|k| Value::String(k.to_string()).to_string()).collect();
             let _ = writeln!(out, "{} = [{}] # {}", b.action.name(), keys.join(", "), b.help);
         }
+        out += limits::EXAMPLE;
         out += TARGETS;
         out
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Keymap, Target};
+use crate::model::Limits;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
@@ -15,6 +16,8 @@ pub struct Settings {
     pub show_payloads: bool,
     pub read_only: bool,
     pub thresholds: Thresholds,
+    /// Limits of single queues and types.
+    pub limits: Vec<Limits>,
     /// Ring the terminal's bell when an alert fires.
     pub bell: bool,
     pub sampling: Sampling,
@@ -34,6 +37,7 @@ impl Default for Settings {
             show_payloads: false,
             read_only: false,
             thresholds: Thresholds::default(),
+            limits: Vec::new(),
             bell: false,
             sampling: Sampling::default(),
             worker: WorkerSettings::default(),

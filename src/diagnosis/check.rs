@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::figures::{FIGURES, Figure, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
+use super::findings::nothing_starts::SHORT_LOOK;
 use super::findings::{FINDINGS, is_server_wide};
 use super::range::Range;
 use super::tracker::Tracker;
@@ -136,13 +137,16 @@ fn check_findings(sample: &Sample, is_first: bool, tracker: &Tracker, problems: 
             Verdict::Unknown(why) => {
                 problems.add_unknown(format!("{}: can't check {:?}:", sample.queue, finding.title), why);
             }
+            Verdict::NotApplicable(why) if why == SHORT_LOOK => {
+                problems.unseen.insert("whether jobs get done in so short a look");
+            }
             Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) => {}
         }
     }
 }
 
 fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged) -> String {
-    format!("{}: {}, {}", sample.queue, finding.title, judged.detail)
+    format!("{}: {}, {}", sample.queue, finding.title_for(judged), judged.detail)
 }
 
 /// Compares a figure with its ranges, and returns its performance data.
@@ -155,7 +159,7 @@ fn check_figure(
 ) -> String {
     let of = |list: &[(String, Range)]| list.iter().rev().find(|(n, _)| n == figure.name).map(|(_, r)| *r);
     let facts = tracker.facts(sample);
-    let (warning, critical) = (figure.limits)(facts.limits);
+    let (warning, critical) = (figure.limits)(&facts.thresholds());
     let (own_warning, own_critical) = (of(&ranges.warning), of(&ranges.critical));
     // With the default limits, report the finding's text, which explains more than the bare number.
     let has_own_range = own_warning.or(own_critical).is_some();

@@ -1,6 +1,6 @@
 //! The facts by which findings are judged.
 
-use super::series::Heard;
+use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
     Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
@@ -21,6 +21,7 @@ pub struct Facts<'a> {
     pub age_s: f64,
     /// `None` if pgwake doesn't listen.
     pub heard: Option<Heard>,
+    pub trend: Trend,
 }
 
 impl<'a> Facts<'a> {
@@ -31,7 +32,7 @@ impl<'a> Facts<'a> {
         limits: &'a Thresholds,
         fallback_s: f64,
     ) -> Self {
-        Self { sample, backlog, limits, fallback_s, age_s: 0.0, heard: None }
+        Self { sample, backlog, limits, fallback_s, age_s: 0.0, heard: None, trend: Trend::default() }
     }
 
     /// Seconds without a new sample before the figures count as stale. Grows with the sampling interval.
@@ -100,9 +101,11 @@ impl<'a> Facts<'a> {
         Some(self.sample.workers.current()?.iter().filter(|w| w.is_alive(at)).collect())
     }
 
-    /// Whether this is another library's queue, whose workers don't report to pgwake.
+    /// Whether this is somebody else's queue, whose workers don't report to pgwake.
     pub(super) fn reports_no_workers(&self) -> bool {
-        matches!(self.sample.workers.trouble(), Some(Trouble::NotApplicable(_)))
+        let workers = &self.sample.workers;
+        matches!(workers.trouble(), Some(Trouble::NotApplicable(_)))
+            || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
     }
 
     /// Number of unexpired leases, excluding leases of workers known to be dead.
@@ -139,7 +142,10 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn is_gone(&self, worker: &str) -> bool {
+        let others = self.sample.library_workers.current().into_iter().flatten();
         self.gone_workers().any(|w| w.name == worker)
+            || others.filter(|w| w.name == worker).map(|w| w.is_alive(self.sample.taken_at)).max()
+                == Some(false)
     }
 }
 

@@ -65,7 +65,7 @@ macro_rules! figure {
 pub const FIGURES: &[Figure] = &[
     figure!("ready", "ready", Count, |s| count(&s.counts.ready), no_limits),
     figure!("oldest_ready_job_age", "oldest ready", Seconds, |s| s.vitals.oldest_ready.clone(), |t| tenfold(t.oldest_ready_s)),
-    figure!("workers", "workers alive", Count, |s| s.workers.map(|rows| Some(rows.iter().filter(|w| w.is_alive(s.taken_at)).count() as f64)), no_limits),
+    figure!("workers", "workers alive", Count, |s| s.workers_alive().map(|alive| Some(*alive as f64)), no_limits),
     figure!("running", "running", Count, |s| count(&s.counts.running), no_limits),
     figure!("expired", "expired leases", Count, |s| count(&s.counts.expired), no_limits),
     figure!("failed", "failed", Count, |s| count(&s.counts.failed), no_limits),

@@ -98,6 +98,10 @@ impl Finding {
         }
     }
 
+    pub(crate) fn title_for(&self, judged: &Judged) -> &'static str {
+        judged.title.unwrap_or(self.title)
+    }
+
     /// Seconds that the condition must hold before the alert fires.
     pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
@@ -147,6 +151,8 @@ pub struct Judged {
     pub figure: String,
     /// The evidence, for the headline. Often the figure is enough.
     pub detail: String,
+    /// Replaces the finding's title, if the evidence is weaker than that.
+    pub title: Option<&'static str>,
 }
 
 /// A firing alert can only end when its value is below this share of the limit.
@@ -155,7 +161,7 @@ const MARGIN: f64 = 0.9;
 impl Judged {
     fn new(verdict: Verdict, figure: impl Into<String>) -> Self {
         let figure = figure.into();
-        Self { verdict, detail: figure.clone(), figure }
+        Self { verdict, detail: figure.clone(), figure, title: None }
     }
 
     pub(super) fn good(figure: impl Into<String>) -> Self {
@@ -185,6 +191,11 @@ impl Judged {
             Some(why) => Self::unknown(why.to_string()),
             None => Self::unknown("not read yet"),
         }
+    }
+
+    /// Verdict for evidence that not every queue has.
+    pub(super) fn without<T>(reading: &Reading<T>, why: &str) -> Self {
+        if reading.is_unread() { Self::not_applicable(why) } else { Self::unread(reading) }
     }
 
     /// Bad above the limit. `None` inside the reading: there's nothing to measure.

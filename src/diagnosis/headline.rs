@@ -5,16 +5,10 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
-use super::series::{Curve, Series};
+use super::series::Series;
 use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
 use crate::text::{age, clean, counted, rate};
 
-/// Averaging window for the forecast of when the queue will be empty.
-const FORECAST_SPAN: Duration = Duration::from_secs(30);
-/// The headline says "every job fails" after this many failed attempts and no success within [`FORECAST_SPAN`].
-const MIN_FAILURES: f64 = 5.0;
-/// Arrival and completion rates that differ by less than this share count as equal.
-const NOISE: f64 = 0.05;
 /// Jobs that have been ready for longer than this many seconds count as waiting.
 const WAITS: f64 = 3.0;
 
@@ -30,8 +24,8 @@ pub struct Inputs<'a> {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnosis {
-    /// Name of the finding, or `disconnected`, `connecting`, `healthy`, `failing`, `recovering`, `falling-behind`,
-    /// `waiting`, `paused`, `unknown`.
+    /// Name of the finding, or `disconnected`, `connecting`, `healthy`, `catching-up`, `recovering`, `waiting`,
+    /// `paused`, `unknown`.
     pub name: &'static str,
     pub level: Level,
     pub headline: String,
@@ -56,7 +50,8 @@ pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
         let headline = if *e.link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
         return answer("connecting", Level::Unknown, headline, "nothing is known yet");
     };
-    let mut found = worst_finding(facts, e.alerts).unwrap_or_else(|| flow(facts, e));
+    let facts = Facts { trend: e.series.trend(e.mono), ..facts };
+    let mut found = worst_finding(facts, e.alerts).unwrap_or_else(|| flow(facts));
     let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
     let paused = match names.as_slice() {
         [] => return found,
@@ -126,11 +121,12 @@ fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
         return Some(answer("recovering", Level::Warn, "recovering", detail));
     }
     let also = found.get(1).filter(|(_, judged)| judged.verdict == Verdict::Bad);
-    let also = also.map_or_else(String::new, |(finding, _)| format!(" · also: {}", finding.title));
-    Some(answer(finding.name, finding.level, finding.title, format!("{}{also}", judged.detail)))
+    let also = also
+        .map_or_else(String::new, |(finding, judged)| format!(" · also: {}", finding.title_for(judged)));
+    Some(answer(finding.name, finding.level, finding.title_for(judged), format!("{}{also}", judged.detail)))
 }
 
-fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
+fn flow(facts: Facts<'_>) -> Diagnosis {
     let s = facts.sample;
     let ready = &s.counts.ready;
     let unknown = |detail: String| answer("unknown", Level::Unknown, "unknown", detail);
@@ -141,22 +137,9 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
     if s.evidence.row_security.current() == Some(&true) {
         return unknown(format!("{text} ready; row security may hide others from this role"));
     }
-    let (arrived, done) = (e.series.rate(Curve::Arrived, e.mono), e.series.rate(Curve::Done, e.mono));
+    let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
-    let rates = format!("{} in · {} done", show(arrived), show(done));
-    let mean = |figure| e.series.mean(figure, FORECAST_SPAN, e.mono);
-    let fails = |failed: &f64| {
-        failed * FORECAST_SPAN.as_secs_f64() >= MIN_FAILURES && mean(Curve::Done) == Some(0.0)
-    };
-    // Say "every job fails" only if all lease holders send heartbeats. A silent worker might be succeeding.
-    let all_report = s.holders.current().is_some_and(|all| all.iter().all(|h| h.heartbeat.is_some()));
-    if let Some(failed) = mean(Curve::Failed).filter(fails).filter(|_| all_report)
-        && e.series.length(e.mono) >= FORECAST_SPAN
-    {
-        let waiting = if *waiting > 0 { format!(" · {}", facts.waiting()) } else { String::new() };
-        let detail = format!("every job fails, {}{waiting} · {rates}", rate(failed));
-        return answer("failing", Level::Warn, "failing", detail);
-    }
+    let rates = format!("{} in · {} done", show(facts.trend.now.arrived), show(done));
     if *waiting == 0 {
         let running = match facts.at_work().unwrap_or(0) {
             0 => String::new(),
@@ -181,36 +164,45 @@ fn flow(facts: Facts<'_>, e: &Inputs<'_>) -> Diagnosis {
         return unknown(format!("{text} ready, wait time unknown: {why} · {rates}"));
     }
     if facts.oldest() >= WAITS && done.is_none_or(|done| done <= 0.0) {
-        return answer("waiting", Level::Unknown, "waiting", format!("{} · {rates}", facts.waiting()));
+        return match why_waiting_is_normal(facts) {
+            Some(why) => answer("healthy", Level::Ok, "healthy", format!("{} · {why}", facts.waiting())),
+            None => {
+                let unseen = if facts.is_short_look() {
+                    " · a short look can't tell whether others get done"
+                } else {
+                    ""
+                };
+                let detail = format!("{} · {rates}{unseen}", facts.waiting());
+                answer("waiting", Level::Unknown, "waiting", detail)
+            }
+        };
     }
-    let growth = arrived.zip(done).map(|(arrived, done)| arrived - done);
-    let grows = growth.filter(|growth| *growth > NOISE * done.unwrap_or(0.0));
-    if let Some(growth) = grows.filter(|_| facts.oldest() > facts.limits.oldest_ready_s / 6.0) {
-        let detail = format!("{} · {rates}, grows by {}", facts.waiting(), rate(growth));
-        return answer("falling-behind", Level::Warn, "falling behind", detail);
+    let end = facts.forecast();
+    let detail = format!(
+        "{rates} · {}{}",
+        facts.waiting(),
+        end.as_ref().map_or_else(String::new, |end| format!(" · {end}"))
+    );
+    if end.is_some() && facts.oldest() > facts.shortest_patience(None) {
+        return answer("catching-up", Level::Ok, "catching up", detail);
     }
-    let shrinks = mean(Curve::Done).zip(mean(Curve::Arrived));
-    let end =
-        shrinks.filter(|(done, arrived)| growth.is_some_and(|g| g < 0.0) && done - arrived > NOISE * done);
-    let end = end.map_or_else(String::new, |(done, arrived)| {
-        let seconds = *waiting as f64 / (done - arrived);
-        format!(" · empty in {}", roughly(seconds, ready.quality() == Quality::Exact))
-    });
-    answer("healthy", Level::Ok, "healthy", format!("{rates} · {}{end}", facts.waiting()))
+    answer("healthy", Level::Ok, "healthy", detail)
 }
 
-/// Rounds a forecast coarsely so that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. If the job count is
-/// only a lower bound, the forecast gets a `≥` and is rounded down.
-fn roughly(seconds: f64, exact: bool) -> String {
-    let (mark, round): (_, fn(f64) -> f64) = if exact { ("~", f64::ceil) } else { ("≥", f64::floor) };
-    let steps = |by: f64| round(seconds / by) * by;
-    match seconds {
-        ..10.0 if exact => "<10s".to_owned(),
-        ..10.0 => format!("{mark}{:.0}s", steps(1.0)),
-        _ if steps(10.0) < 60.0 => format!("{mark}{:.0}s", steps(10.0)),
-        _ if steps(60.0) < 600.0 => format!("{mark}{:.0}m", steps(60.0) / 60.0),
-        _ if steps(300.0) < 3600.0 => format!("{mark}{:.0}m", steps(300.0) / 60.0),
-        _ if steps(3600.0) < 86_400.0 => format!("{mark}{:.0}h", steps(3600.0) / 3600.0),
-        _ => format!("{mark}{:.0}d", steps(86_400.0) / 86_400.0),
+/// Why it's no problem that jobs wait and none finishes, by the queue's own past or the user's word.
+fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
+    if facts.starts_on_demand(facts.lateness().job_type) {
+        return Some("workers start on demand".to_owned());
     }
+    let usual_runs = facts
+        .leases()
+        .iter()
+        .map(|lease| facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type)));
+    if let Some(longest) = usual_runs.collect::<Option<Vec<f64>>>()?.into_iter().max_by(f64::total_cmp) {
+        let running = counted(facts.at_work()?, "job");
+        return (longest >= WAITS)
+            .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
+    }
+    let pause = facts.usual_pause().filter(|pause| *pause >= WAITS && facts.standstill().is_none())?;
+    Some(format!("workers usually take jobs within {}", age(pause)))
 }

@@ -7,11 +7,15 @@ mod facts;
 pub mod figures;
 mod finding;
 mod findings;
+mod forecast;
 pub mod headline;
+mod limits;
 mod listeners;
+mod orphans;
 mod range;
 pub mod runbook;
 pub mod series;
+mod standstill;
 mod tracker;
 pub mod why_job_waits;
 

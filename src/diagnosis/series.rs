@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::model::Sample;
+use crate::model::{Sample, TableRates};
 
 /// Number of points to keep: an hour at one sample per second, about 500 kB.
 const KEEP: usize = 3600;
@@ -35,6 +35,35 @@ struct Point {
     values: [Option<f64>; 6],
 }
 
+/// The time over which [`Trend::longer`] is averaged.
+pub(super) const TREND_SPAN: Duration = Duration::from_secs(30);
+
+/// Shorter than [`RATE_SPAN`], so that a burst that's still in the rate of arrivals doesn't count as growth.
+const GROWTH_SPAN: Duration = Duration::from_secs(7);
+/// How far back [`Heard::was_heard`] looks.
+const WAS_HEARD_SPAN: Duration = Duration::from_secs(300);
+
+/// Jobs per second.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Rates {
+    pub arrived: Option<f64>,
+    pub done: Option<f64>,
+    pub failed: Option<f64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Trend {
+    /// As every screen shows them.
+    pub now: Rates,
+    pub longer: Rates,
+    /// Whether the samples go back as far as `longer` should.
+    pub is_long: bool,
+    /// By how many jobs the ready ones have grown in the last few seconds, if the samples go back that far.
+    pub ready_growth: Option<f64>,
+    /// Whether fewer jobs are ready than a few seconds ago, or than in the first sample.
+    pub has_shrunk: bool,
+}
+
 /// Summary of the wake-ups that pgwake recently received for a queue.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Heard {
@@ -43,10 +72,16 @@ pub struct Heard {
     pub is_silent: bool,
     /// Peak age of the oldest ready job in the recent samples. A fallback scan may have just claimed that job.
     pub longest_wait_s: f64,
+    /// Whether the queue is silent now, but had wake-ups in the last minutes.
+    pub was_heard: bool,
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Series(VecDeque<Point>);
+pub struct Series {
+    points: VecDeque<Point>,
+    /// The rates that the newest sample has from the table's own times.
+    of_table: Option<TableRates>,
+}
 
 impl Series {
     /// Adds the current readings of a sample that arrived at `at`. `wakeups` is the number of wake-ups per second since
@@ -66,14 +101,16 @@ impl Series {
                 sample.counts.ready.current().map(|n| *n as f64),
             ],
         };
-        if self.0.len() == KEEP {
-            self.0.pop_front();
+        if self.points.len() == KEEP {
+            self.points.pop_front();
         }
-        self.0.push_back(point);
+        self.points.push_back(point);
+        self.of_table = sample.table_rates();
     }
 
     pub fn forget_after(&mut self, at: Duration) {
-        self.0.retain(|p| p.at <= at);
+        self.points.retain(|p| p.at <= at);
+        self.of_table = None;
     }
 
     /// Splits `curve` into `columns` buckets of length `width`, ending at `now`. An empty bucket repeats the previous
@@ -90,16 +127,16 @@ impl Series {
         let column = |ago: usize| {
             let from = width
                 * u32::try_from((now.as_nanos() / width.as_nanos()).checked_sub(ago as u128)?).ok()?;
-            let first = self.0.partition_point(|p| p.at < from);
-            let points = self.0.range(first..).take_while(|p| p.at < from + width);
+            let first = self.points.partition_point(|p| p.at < from);
+            let points = self.points.range(first..).take_while(|p| p.at < from + width);
             let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
             if !known.is_empty() {
                 let largest = known.iter().copied().fold(f64::MIN, f64::max);
                 let is_bad = matches!(curve, Curve::OldestReady | Curve::Ready);
                 return if is_bad { Some(largest) } else { mean(&known) };
             }
-            let before = self.0.get(first.checked_sub(1)?)?;
-            let next = self.0.get(first).map_or(Duration::MAX, |next| next.at);
+            let before = self.points.get(first.checked_sub(1)?)?;
+            let next = self.points.get(first).map_or(Duration::MAX, |next| next.at);
             before.values[curve as usize].filter(|_| next.min(before.at + before.lasts) > from)
         };
         (0..columns).rev().map(column).collect()
@@ -107,19 +144,50 @@ impl Series {
 
     /// Age of the oldest point.
     pub fn length(&self, now: Duration) -> Duration {
-        self.0.front().map_or(Duration::ZERO, |first| now.saturating_sub(first.at))
+        self.points.front().map_or(Duration::ZERO, |first| now.saturating_sub(first.at))
     }
 
     /// Jobs per second as every screen shows them.
     pub fn rate(&self, curve: Curve, now: Duration) -> Option<f64> {
-        self.mean(curve, RATE_SPAN, now)
+        let counted = self.mean(curve, RATE_SPAN, now)?;
+        Some(match (self.of_table, curve) {
+            (Some(table), Curve::Done) if table.is_whole => table.done,
+            (Some(table), Curve::Failed) if table.is_whole => table.failed,
+            // A few samples miss jobs that end rarely.
+            (Some(table), Curve::Done) if self.length(now) < RATE_SPAN => counted.max(table.done),
+            _ => counted,
+        })
+    }
+
+    pub fn trend(&self, now: Duration) -> Trend {
+        let rates = |of: &dyn Fn(Curve) -> Option<f64>| Rates {
+            arrived: of(Curve::Arrived),
+            done: of(Curve::Done),
+            failed: of(Curve::Failed),
+        };
+        let earlier = self.points.iter().rev().find(|point| point.at + GROWTH_SPAN <= now);
+        Trend {
+            now: rates(&|curve| self.rate(curve, now)),
+            longer: rates(&|curve| self.mean(curve, TREND_SPAN, now)),
+            is_long: self.length(now) >= TREND_SPAN,
+            ready_growth: earlier.and_then(|earlier| self.ready_growth(earlier)),
+            has_shrunk: earlier
+                .or(self.points.front())
+                .and_then(|from| self.ready_growth(from))
+                .is_some_and(|jobs| jobs < 0.0),
+        }
+    }
+
+    fn ready_growth(&self, earlier: &Point) -> Option<f64> {
+        let ready = |point: &Point| point.values[Curve::Ready as usize];
+        Some(ready(self.points.back()?)? - ready(earlier)?)
     }
 
     /// Recent wake-ups. `None` if pgwake wasn't listening during the last two samples, or if those samples are stale.
     pub fn heard(&self, now: Duration) -> Option<Heard> {
-        self.0.back().filter(|newest| newest.at + newest.lasts >= now)?;
+        self.points.back().filter(|newest| newest.at + newest.lasts >= now)?;
         let is_recent = |(i, p): &(usize, &Point)| *i < 2 || p.at + HEARD_SPAN >= now;
-        let newest = self.0.iter().rev().enumerate().take_while(is_recent).map(|(_, point)| point);
+        let newest = self.points.iter().rev().enumerate().take_while(is_recent).map(|(_, point)| point);
         let recent: Vec<&Point> =
             newest.take_while(|p| p.values[Curve::WakeUps as usize].is_some()).collect();
         let all = |curve: Curve| recent.iter().filter_map(move |p| p.values[curve as usize]);
@@ -129,6 +197,9 @@ impl Series {
         (recent.len() > 1).then_some(Heard {
             per_second,
             is_silent: per_second == 0.0 && had_jobs,
+            was_heard: per_second == 0.0
+                && had_jobs
+                && self.mean(Curve::WakeUps, WAS_HEARD_SPAN, now).is_some_and(|mean| mean > 0.0),
             longest_wait_s: all(Curve::OldestReady).fold(0.0, f64::max),
         })
     }
@@ -136,7 +207,7 @@ impl Series {
     /// The mean of `curve` over the last `span`, or `None` if there are no values.
     pub fn mean(&self, curve: Curve, span: Duration, now: Duration) -> Option<f64> {
         let from = now.saturating_sub(span);
-        let points = self.0.iter().rev().take_while(|p| p.at >= from);
+        let points = self.points.iter().rev().take_while(|p| p.at >= from);
         let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
         mean(&known)
     }

@@ -49,11 +49,18 @@ impl Tracker {
         self.backlogs.insert(backlog.queue.clone(), backlog);
     }
 
+    /// Replaces only the ready jobs by type.
+    pub(crate) fn set_ready(&mut self, newer: Backlog) {
+        let known = self.backlogs.entry(newer.queue.clone()).or_insert_with(|| newer.clone());
+        (known.ready, known.taken_at) = (newer.ready, newer.taken_at);
+    }
+
     pub fn facts<'a>(&'a self, sample: &'a Sample) -> Facts<'a> {
         let backlog = self.backlogs.get(&sample.queue);
         let series = self.queues.get(&sample.queue).map(|(_, series)| series);
         let heard = series.and_then(|s| s.heard(since_1970(sample)));
-        Facts { heard, ..Facts::new(sample, backlog, &self.limits, self.fallback_s) }
+        let trend = series.map(|s| s.trend(since_1970(sample))).unwrap_or_default();
+        Facts { heard, trend, ..Facts::new(sample, backlog, &self.limits, self.fallback_s) }
     }
 
     /// Jobs per second, as shown in the headline.

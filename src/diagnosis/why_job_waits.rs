@@ -4,9 +4,13 @@ use chrono::{DateTime, Utc};
 
 use super::facts::{Facts, describe_locker};
 use super::finding::Verdict;
-use super::findings::find;
-use crate::model::{Cause, JobAction, JobDetail, JobFacts, JobState, WorkerRow};
-use crate::text::{age, ago, attempts, counted};
+use super::findings::{failing, find, job_repeats, job_runs_long, jobs_blocked, no_worker};
+use super::findings::{scheduled_overdue, type_waits};
+use super::orphans::{Death, Held};
+use crate::model::{
+    Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Repeater, Rescuer, WorkerRow,
+};
+use crate::text::{age, ago, attempts, count, counted};
 
 /// Findings that keep a ready job from being claimed, in the order in which they are checked.
 const BLOCKERS: &[&str] = &[
@@ -18,6 +22,9 @@ const BLOCKERS: &[&str] = &[
     "claims-fail",
     "workers-throttled",
     "wake-ups-missing",
+    "worker-stuck",
+    "nothing-finishes",
+    "nothing-starts",
 ];
 
 /// The reason, with its evidence and what to do.
@@ -53,7 +60,30 @@ impl Why {
 
 /// Explains why a job doesn't run, or says that it does.
 pub fn explain(job: &JobFacts, facts: Facts<'_>) -> Why {
-    let now = facts.sample.taken_at;
+    let mut why = explain_state(job, facts);
+    let is_open = matches!(job.row.state, Some(JobState::Ready | JobState::Scheduled | JobState::Running));
+    let has_failed =
+        job.row.state == Some(JobState::Failed) || is_open && job.row.attempts.is_some_and(|n| n > 0);
+    if let Some(text) = repeats(job, facts).filter(|_| is_open) {
+        why.text += &format!(" · it {text}");
+    } else if let Some(text) = failing::of_type(facts, &job.row.job_type).filter(|_| has_failed) {
+        why.text += &format!(" · {text}");
+    }
+    why
+}
+
+fn repeats(job: &JobFacts, facts: Facts<'_>) -> Option<String> {
+    let repeats = facts.sample.activity.repeats.current()?;
+    let (attempts, lost_runs) = match repeats.worst.iter().find(|named| named.id == job.row.id) {
+        Some(named) => (named.attempts, named.lost_runs),
+        None => {
+            (job.row.attempts.filter(|n| repeats.jobs > 0 && *n >= Repeater::ATTEMPTS)?.unsigned_abs(), 0)
+        }
+    };
+    Some(job_repeats::describe(attempts, lost_runs))
+}
+
+fn explain_state(job: &JobFacts, facts: Facts<'_>) -> Why {
     match job.row.state {
         Some(JobState::Done) => because("done", "it's done"),
         Some(JobState::Failed) => {
@@ -64,18 +94,12 @@ pub fn explain(job: &JobFacts, facts: Facts<'_>) -> Why {
         Some(JobState::Cancelled) => {
             because("cancelled", "it was cancelled, and runs only if somebody retries it")
         }
-        Some(JobState::Blocked) => {
+        Some(JobState::Blocked) => explain_hindrance(job, facts).unwrap_or_else(|| {
             let what = job.waits_for.as_deref().unwrap_or("something else");
             because("blocked", format!("it waits for {what}, not for a time"))
-        }
+        }),
         Some(JobState::Running) => explain_running(job, facts),
-        Some(JobState::Scheduled) => {
-            let text = match job.row.due {
-                Some(due) => format!("it's due in {}", age((due - now).as_seconds_f64())),
-                None => "it's put off forever".to_owned(),
-            };
-            because("not-due", text).helps(JobAction::RunNow)
-        }
+        Some(JobState::Scheduled) => explain_scheduled(job, facts),
         Some(JobState::Ready) => explain_ready(job, facts),
         None => because(
             "unknown-state",
@@ -84,27 +108,76 @@ pub fn explain(job: &JobFacts, facts: Facts<'_>) -> Why {
     }
 }
 
+fn explain_scheduled(job: &JobFacts, facts: Facts<'_>) -> Why {
+    let text = match job.row.due.map(|due| (due - facts.sample.taken_at).as_seconds_f64()) {
+        Some(left) if scheduled_overdue::is_late(facts, -left) => {
+            let text = format!("it's {} overdue · {}", age(-left), scheduled_overdue::about_mover(facts));
+            return because("scheduled-overdue", text);
+        }
+        Some(left) => format!("it's due in {}", age(left)),
+        None => "it's put off forever".to_owned(),
+    };
+    because("not-due", text).helps(JobAction::RunNow)
+}
+
+fn explain_hindrance(job: &JobFacts, facts: Facts<'_>) -> Option<Why> {
+    Some(match job.held_back.as_ref()? {
+        Hindrance::Unclaimable(why) => {
+            because("never-claimed", format!("no worker will ever claim it: {why}"))
+        }
+        Hindrance::Blocked(by) => {
+            let cause = if jobs_blocked::is_dead(facts, by) { "jobs-blocked" } else { "blocked" };
+            because(cause, format!("it's blocked: it waits for {}", jobs_blocked::describe(facts, by)))
+        }
+    })
+}
+
 fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
     let now = facts.sample.taken_at;
     let holder = job.row.holder.as_deref().unwrap_or("an unnamed worker");
     let left = job.expires.map(|expires| (expires - now).as_seconds_f64());
-    let is_gone = facts.is_gone(holder);
-    match left {
-        Some(left) if left <= 0.0 => because(
-            "lease-expired",
-            format!(
-                "the lease of {holder} expired {}, and the next scan of a worker claims the job",
-                ago(-left)
-            ),
-        ),
-        Some(left) if is_gone => {
-            because("worker-gone", format!("{holder} is dead, and its lease expires in {}", age(left)))
+    let death = facts.death(Held { holder, since: job.started, expires: job.expires });
+    match (left, death) {
+        (Some(left), _) if left <= 0.0 => {
+            let lease = match death {
+                Some(Death::Silent) => format!("{}, its lease", Death::Silent.describe(holder)),
+                _ => format!("the lease of {holder}"),
+            };
+            let why = because(
+                "lease-expired",
+                format!("{lease} expired {}, and {}", ago(-left), facts.about_rescue()),
+            );
+            if facts.rescuer() == Some(Rescuer::Claim) { why } else { why.helps(JobAction::Release) }
+        }
+        (left, Some(death)) => {
+            let ends =
+                left.map_or_else(|| "never expires".to_owned(), |left| format!("expires in {}", age(left)));
+            because("worker-gone", format!("{}, and its lease {ends}", death.describe(holder)))
                 .helps(JobAction::Release)
         }
-        None if is_gone => because("worker-gone", format!("{holder} is dead, and its lease never expires"))
-            .helps(JobAction::Release),
-        _ => because("running", format!("{holder} is running it")),
+        (_, None) => explain_locked(job, holder, facts),
     }
+}
+
+/// Explains a lease that nothing proves to be an orphan.
+fn explain_locked(job: &JobFacts, holder: &str, facts: Facts<'_>) -> Why {
+    let held_s = job.started.map(|since| (facts.sample.taken_at - since).as_seconds_f64());
+    let locked =
+        format!("locked by {holder}{}", held_s.map_or_else(String::new, |s| format!(" for {}", age(s))));
+    if let Some(why) = no_worker::why_probably(facts).filter(|_| facts.reports_no_workers()) {
+        return because("no-worker", format!("{locked}, but there's probably no worker: {why}"));
+    }
+    if held_s.zip(facts.overlong_after(&job.row.job_type)).is_some_and(|(held, most)| held > most) {
+        return because("job-runs-long", locked + &job_runs_long::compared(facts, &job.row.job_type));
+    }
+    let ways = &facts.sample.ways;
+    let is_alive = facts.workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
+        || facts.live_library_workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
+        || ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+    if is_alive || !ways.is_foreign {
+        return because("running", format!("{holder} is running it"));
+    }
+    because("running", format!("{locked}; whether that worker lives isn't recorded"))
 }
 
 fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
@@ -119,15 +192,21 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
         };
         return because("paused", format!("{what} has been paused{since}{}; {resume}", pause.by_whom()));
     }
-    if let Some(why) = is_claimed_by_none(&job.row.job_type, facts) {
+    if let Some(why) =
+        explain_hindrance(job, facts).or_else(|| is_claimed_by_none(&job.row.job_type, facts))
+    {
         return why;
     }
     if let Some(locker) = job.place.as_ref().and_then(|place| place.locked.stuck_by()) {
         return because("rows-locked", format!("its row is locked by {}", describe_locker(locker)));
     }
     let (blocked, unknown) = find_blocker(facts);
-    if let Some(why) = blocked {
-        return why;
+    let is_symptom = |why: &Why| why.cause.starts_with("nothing-");
+    let passed_over = type_waits::of_type(facts, &job.row.job_type).map(|text| because("type-waits", text));
+    match (blocked, passed_over) {
+        (Some(why), _) if !is_symptom(&why) => return why,
+        (_, Some(why)) | (Some(why), None) => return why,
+        (None, None) => {}
     }
     let gaps =
         if unknown.is_empty() { String::new() } else { format!(" · not known: {}", unknown.join("; ")) };
@@ -146,7 +225,7 @@ fn find_blocker(facts: Facts<'_>) -> (Option<Why>, Vec<String>) {
         let judged = finding.judge(facts);
         match judged.verdict {
             Verdict::Bad => {
-                let text = format!("{}: {}", finding.title, judged.detail);
+                let text = format!("{}: {}", finding.title_for(&judged), judged.detail);
                 return (Some(because(finding.name, text)), unknown);
             }
             Verdict::Unknown(why) => unknown.push(format!("{}: {why}", finding.title)),
@@ -170,6 +249,10 @@ fn is_claimed_by_none(job_type: &str, facts: Facts<'_>) -> Option<Why> {
 
 fn describe_place(job: &JobFacts, facts: Facts<'_>) -> String {
     let Some(place) = &job.place else { return "it waits for its turn".to_owned() };
+    let waited = job.row.due.map_or(0.0, |due| (facts.sample.taken_at - due).as_seconds_f64());
+    if place.ahead == 0 && waited > facts.shortest_patience(Some(&job.row.job_type)) {
+        return format!("it has waited for {}, although no ready job was due earlier", age(waited));
+    }
     if place.ahead == 0 {
         return "it's next: no ready job was due earlier".to_owned();
     }
@@ -184,8 +267,8 @@ fn describe_place(job: &JobFacts, facts: Facts<'_>) -> String {
 /// Whether jobs are still failing with this cause: the last failure is no older than twice the average gap between
 /// failures, clamped to 20–60 s.
 pub fn is_growing(cause: &Cause, now: DateTime<Utc>) -> bool {
-    let (Some(first), Some(last)) = (cause.first, cause.last) else { return false };
-    let usual = (last - first).as_seconds_f64() / cause.jobs.max(1) as f64;
+    let (Some(first), Some(last)) = (cause.first, cause.newest()) else { return false };
+    let usual = (last - first).as_seconds_f64() / cause.all_jobs().max(1) as f64;
     // At least 20 s, because by default causes are read only every 15 s.
     (now - last).as_seconds_f64() <= (usual * 2.0).clamp(20.0, 60.0)
 }
@@ -198,11 +281,15 @@ pub fn describe_cause(
 ) -> String {
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
     let since = cause.first.map_or_else(String::new, |first| format!(", since {}", clock(first)));
-    let last = cause.last.map_or_else(String::new, |last| match is_growing(cause, now) {
+    let last = cause.newest().map_or_else(String::new, |last| match is_growing(cause, now) {
         true => ", still growing".to_owned(),
         false => format!(", last {}", ago((now - last).as_seconds_f64())),
     });
-    format!("{types}{since}{last}")
+    let retrying = match cause.retrying {
+        0 => String::new(),
+        jobs => format!(", {} to be retried", count(jobs)),
+    };
+    format!("{types}{since}{last}{retrying}")
 }
 
 /// The history of a job, as names and values. `clock` formats a time.

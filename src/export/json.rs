@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
-use crate::model::{Backlog, Lease, Reading, Sample, ScanReason, Server, WorkerRow};
+use crate::model::{Backlog, Lease, LibraryWorker, Reading, Sample, ScanReason, Server, WorkerRow};
 
 /// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
 /// have observed all samples so far, because an alert fires only after its condition has lasted long enough.
@@ -29,7 +29,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
     let found = tracker.diagnose(s);
     let full_in = s.vitals.queue_usage.current().and_then(|u| s.evidence.full_in(*u));
     let properties = server.queues.iter().find(|q| q.name == s.queue);
-    let workers = s.workers.map(|rows| rows.iter().filter(|w| w.is_alive(s.taken_at)).count());
+    let workers = s.workers_alive();
     let mut out = json!({
         "queue": s.queue,
         "relation": properties.map(|f| &f.relation),
@@ -63,6 +63,11 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },
     });
+    if !s.library_workers.is_unread() {
+        let workers =
+            s.library_workers.map(|all| all.iter().map(|w| library_worker(w, s)).collect::<Vec<_>>());
+        out["library_workers"] = reading(&workers);
+    }
     for (state, jobs) in s.counts.optional() {
         out[state.word()] = reading(jobs);
     }
@@ -160,6 +165,19 @@ fn worker(w: &WorkerRow, s: &Sample) -> Value {
         "claim_ms": w.claim,
         "budget": w.budget.word(),
         "types": w.types,
+    })
+}
+
+fn library_worker(w: &LibraryWorker, s: &Sample) -> Value {
+    json!({
+        "name": w.name,
+        "host": w.host,
+        "pid": w.pid,
+        "role": w.role,
+        "alive": w.is_alive(s.taken_at),
+        "started_at": w.started_at,
+        "seen_at": w.seen_at,
+        "queues": w.queues,
     })
 }
 

@@ -43,7 +43,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let _ = writeln!(out, "  {}", found.detail);
         let _ = writeln!(out, "  at {}", s.taken_at.format("%Y-%m-%d %H:%M:%S UTC"));
         let flow = |r: &Reading<f64>, of| figure(r, |r| rate(tracker.rate(s, of).unwrap_or(*r)));
-        let alive = s.workers.map(|w| w.iter().filter(|w| w.is_alive(s.taken_at)).count());
+        let alive = s.workers_alive();
         let rows = [
             ("ready", n(&s.counts.ready), "oldest ready", seconds(&s.vitals.oldest_ready)),
             ("scheduled", n(&s.counts.scheduled), "next due in", seconds(&s.next_scheduled)),
@@ -75,6 +75,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
             let _ = writeln!(out, "{}", optional.trim_end());
         }
         list_clients(&mut out, s);
+        if let Some(gap) = s.activity.attempts.current().and_then(|attempts| attempts.gap.as_ref()) {
+            let _ = writeln!(out, "  finished jobs aren't read: {gap}");
+        }
         list_findings(&mut out, tracker.facts(s), at == 0);
     }
     out
@@ -109,8 +112,8 @@ fn list_findings(out: &mut String, facts: Facts<'_>, is_first: bool) {
     let mut reasons = BTreeSet::new();
     for finding in FINDINGS.iter().filter(|f| is_first || !is_server_wide(f)) {
         let judged = finding.judge(facts);
-        let _ = match judged.verdict {
-            Verdict::Bad => writeln!(out, "  ! {}: {}", finding.title, judged.detail),
+        let _ = match &judged.verdict {
+            Verdict::Bad => writeln!(out, "  ! {}: {}", finding.title_for(&judged), judged.detail),
             Verdict::Unknown(why) if reasons.insert(why.clone()) => {
                 writeln!(out, "  ! can't check {:?}: {why}", finding.title)
             }

@@ -4,7 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
-use super::{Inconsistent, LockedRows, NotifyTrigger, Percentiles, Reading, VacuumBlocker};
+use super::{Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Reading, VacuumBlocker};
 
 text_enum! {
     word:
@@ -58,12 +58,19 @@ pub struct ByType {
     pub more: bool,
 }
 
-/// Failed jobs whose errors differ only in ids, numbers and quoted values.
+/// Jobs that have failed or wait for a retry, and whose errors differ only in ids, numbers and quoted values.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Cause {
     /// The error on one line, with `*` for the parts that vary: `SMTP 421 * try again later`.
     pub cause: String,
+    /// Jobs that have failed for good. The fields on types and times describe these, if there are any.
     pub jobs: u64,
+    /// Jobs that wait for a retry.
+    #[serde(default)]
+    pub retrying: u64,
+    /// When the last of those failed.
+    #[serde(default)]
+    pub last_retry: Option<DateTime<Utc>>,
     /// Number of job types.
     pub types: u64,
     /// The job type. If there are several, one example.
@@ -71,6 +78,17 @@ pub struct Cause {
     /// When the first and the last of these jobs failed, if the table has a column for it.
     pub first: Option<DateTime<Utc>>,
     pub last: Option<DateTime<Utc>>,
+}
+
+impl Cause {
+    pub(crate) fn all_jobs(&self) -> u64 {
+        self.jobs + self.retrying
+    }
+
+    /// When any job last had this error.
+    pub(crate) fn newest(&self) -> Option<DateTime<Utc>> {
+        self.last.max(self.last_retry)
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -251,7 +269,19 @@ pub struct JobFacts {
     /// What a blocked job waits for, if the profile says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<String>,
+    /// What keeps a ready or blocked job from starting, if the profile says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_back: Option<Hindrance>,
     pub payload: Payload,
+}
+
+/// Why one job can't start.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Hindrance {
+    Blocked(Obstacle),
+    /// No worker will ever claim it, for this reason.
+    Unclaimable(String),
 }
 
 impl JobFacts {

@@ -3,6 +3,7 @@
 //! The part that talks to PostgreSQL sends an [`Event`] to the screen, and the screen sends an [`Intent`] back. Nothing
 //! else connects the two.
 
+mod activity;
 mod backlog;
 mod clients;
 mod connection_state;
@@ -21,8 +22,11 @@ mod server;
 mod session;
 mod step;
 mod text_enum;
+mod ways;
 mod worker;
 
+#[doc(hidden)]
+pub use activity::*;
 #[doc(hidden)]
 pub use backlog::*;
 #[doc(hidden)]
@@ -58,6 +62,8 @@ pub use session::*;
 #[doc(hidden)]
 pub use step::*;
 pub(crate) use text_enum::text_enum;
+#[doc(hidden)]
+pub use ways::*;
 #[doc(hidden)]
 pub use worker::*;
 

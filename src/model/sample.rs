@@ -3,6 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::{Activity, Attempts, LibraryWorker, TableRates, Ways};
 use super::{Clients, Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
 
 /// Jobs by state. Counting stops at a limit.
@@ -152,10 +153,33 @@ pub struct Sample {
     pub clients: Clients,
     pub evidence: Evidence,
     pub cost: Cost,
+    /// Never read if the library has no table of heartbeats.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub library_workers: Reading<Vec<LibraryWorker>>,
+    #[serde(skip_serializing_if = "Activity::is_unread")]
+    pub activity: Activity,
+    #[serde(skip_serializing_if = "Ways::is_default")]
+    pub ways: Ways,
 }
 
 impl Sample {
     pub fn empty(queue: impl Into<String>, taken_at: DateTime<Utc>) -> Self {
         Self { queue: queue.into(), taken_at, ..Self::default() }
+    }
+
+    /// The rates by the table's own times, unless they were read too long ago.
+    pub(crate) fn table_rates(&self) -> Option<TableRates> {
+        let attempts = &self.activity.attempts;
+        let is_fresh = (self.taken_at - attempts.at()?).as_seconds_f64() <= Attempts::RATE_SPAN_S;
+        attempts.current().filter(|_| is_fresh)?.rates()
+    }
+
+    /// The number of live workers, by the library's heartbeats or else by pgwake's.
+    pub(crate) fn workers_alive(&self) -> Reading<usize> {
+        let at = self.taken_at;
+        if self.library_workers.is_unread() {
+            return self.workers.map(|all| all.iter().filter(|w| w.is_alive(at)).count());
+        }
+        self.library_workers.map(|all| all.iter().filter(|w| w.role.is_none() && w.is_alive(at)).count())
     }
 }

@@ -37,6 +37,9 @@ limit $3";
 impl Queue {
     /// Finds the transactions that have some of the first `limit` due jobs locked.
     pub async fn locked_rows(&self, session: &Session, limit: i64) -> Result<LockedRows, Error> {
+        if self.is_view() {
+            return Err(Error::NotApplicable("a view doesn't show who has locked its rows".to_owned()));
+        }
         let sql = &self.inner.sql.locked_rows;
         if sql.is_empty() {
             return Err(Error::NotApplicable(

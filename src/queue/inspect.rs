@@ -76,7 +76,7 @@ impl Queue {
         })
     }
 
-    /// Groups the newest `limit` failed jobs by their error.
+    /// Groups the newest `limit` failed jobs, and the first that wait for a retry, by their error.
     pub async fn causes(&self, session: &Session, limit: i64) -> Result<Causes, Error> {
         let sql = &self.inner.sql.causes;
         if sql.is_empty() {
@@ -89,6 +89,8 @@ impl Queue {
             Ok(Cause {
                 cause: r.clean_text(0)?.unwrap_or_default(),
                 jobs: number(r, 1)?.unwrap_or(0),
+                retrying: number(r, 7)?.unwrap_or(0),
+                last_retry: r.field(8)?,
                 types: number(r, 2)?.unwrap_or(0),
                 job_type: r.clean_text(3)?.unwrap_or_default(),
                 first: r.field(4)?,
@@ -143,6 +145,7 @@ impl Queue {
             expires: r.field(13)?,
             error: r.text(7)?.as_deref().map(clean_block),
             place: None,
+            held_back: None,
             waits_for: r.clean_text(19)?,
             payload: Payload {
                 stored: number(r, 14)?,

@@ -3,6 +3,9 @@
 //! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
 //! changed. Times are compared by the server's clock only. Handlers never run inside one of these transactions.
 
+mod activity;
+mod activity_plan;
+mod attempts;
 mod check_plans;
 mod claim;
 mod claim_index;
@@ -15,6 +18,7 @@ mod finish;
 mod history;
 mod inspect;
 mod job_actions;
+mod library_workers;
 mod listing;
 mod lost_claims;
 mod migrate;
@@ -36,6 +40,7 @@ mod workers;
 
 use std::sync::Arc;
 
+pub(crate) use activity_plan::ActivityPlan;
 #[doc(hidden)]
 pub use check_plans::CheckedStatement;
 pub use claim::Job;

@@ -276,7 +276,7 @@ impl Queue {
                 let skips_plans = batch.is_one_of_many && table.is_tiny;
                 let trials = if skips_plans { Vec::new() } else { builder.trials() };
                 missing = find_missing(session, &trials, &library).await?;
-                (builder.statements(&missing), *library)
+                (builder.all_statements(&missing), *library)
             }
         };
         // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.

@@ -91,9 +91,11 @@ impl Queue {
     pub async fn arrived(&self, session: &Session) -> Result<Option<i64>, Error> {
         let (sql, name) = match &self.inner.sequence {
             Some(sequence) => ("select pg_sequence_last_value($1::text::regclass)", sequence.clone()),
-            // A partitioned table has no statistics of its own.
+            // A partitioned table has no statistics of its own, and any other table has no partition tree.
             None if self.profile().library.is_some() => (
-                "select sum(pg_stat_get_tuples_inserted(relid))::int8 from pg_partition_tree($1::text::regclass)",
+                "select coalesce(sum(pg_stat_get_tuples_inserted(relid))::int8,
+                                 pg_stat_get_tuples_inserted($1::text::regclass))
+                 from pg_partition_tree($1::text::regclass)",
                 self.profile().relation(),
             ),
             None => return Err(Error::NotApplicable("the id has no sequence".to_owned())),

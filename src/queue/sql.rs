@@ -1,17 +1,22 @@
 //! Builds the SQL statements of a queue from its profile and the catalog's types, once when the queue is opened.
 
+mod activity;
 mod claim;
 mod due_rows;
 mod enqueue;
 mod finish;
+mod history;
 mod job_actions;
 mod job_timings;
 mod library;
 mod plain;
 mod prune;
 
+use activity::ActivityStatements;
+pub(super) use activity::HeldBackSource;
 use claim::Choice;
 use due_rows::Listed;
+pub(super) use history::HistorySource;
 
 use super::missing_indexes::MissingFigures;
 use super::profile::{ActionCase, Library, Profile};
@@ -54,12 +59,13 @@ macro_rules! statements {
             pub matching: [String; ActionCase::ALL.len()],
             /// In the order of [`JobState::ALL`].
             pub by_type: [String; JobState::ALL.len()],
+            pub activity: ActivityStatements,
         }
 
         impl Statements {
             pub(super) fn internal(&self) -> Vec<(String, &str)> {
                 let all = [$((stringify!($internal).to_owned(), self.$internal.as_str())),*];
-                all.into_iter().filter(|(_, sql)| !sql.is_empty()).collect()
+                all.into_iter().filter(|(_, sql)| !sql.is_empty()).chain(self.activity.named()).collect()
             }
 
             pub(super) fn named(&self) -> Vec<(String, &str)> {
@@ -139,9 +145,16 @@ impl Statements {
                  on conflict (relation) do update set relation = excluded.relation\nreturning 1",
                 p.relation()
             ),
-            ..LibraryBuilder { p, l: &l, types, queue: None }.statements(&MissingFigures::default())
+            ..LibraryBuilder { p, l: &l, types, queue: None }.all_statements(&MissingFigures::default())
         };
         (statements, l)
+    }
+}
+
+impl LibraryBuilder<'_> {
+    /// The statements of the monitor and the operator, and those that read the queue's activity.
+    pub(super) fn all_statements(&self, missing: &MissingFigures) -> Statements {
+        Statements { activity: self.activity(missing), ..self.statements(missing) }
     }
 }
 

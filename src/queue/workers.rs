@@ -24,6 +24,13 @@ const TIMES: [&str; 9] = [
 ];
 
 /// $8 are the counters, and $9 the percentiles.
+/// A new process under an old name has started no later than its session. Leases from before that are orphans.
+const STARTED: &str = "\
+case when (workers.host, workers.pid) is distinct from (excluded.host, excluded.pid)
+          or excluded.claims_got < workers.claims_got
+     then coalesce((select backend_start from pg_stat_get_activity(pg_backend_pid())), now())
+     else workers.started_at end";
+
 fn upsert_sql() -> String {
     let others = ["host", "pid", "version", "budget", "reconnects"];
     let others = others.iter().zip(3..).map(|(name, at)| (*name, format!("${at}")));
@@ -33,7 +40,7 @@ fn upsert_sql() -> String {
     let changes: Vec<String> = names.iter().map(|name| format!("{name} = excluded.{name}")).collect();
     format!(
         "insert into pgwake.workers (name, ledger, {}) values ($1, $2, {})
-         on conflict (name, ledger) do update set seen_at = now(), {}",
+         on conflict (name, ledger) do update set seen_at = now(), started_at = {STARTED}, {}",
         names.join(", "),
         values.join(", "),
         changes.join(", ")

@@ -507,7 +507,7 @@ fn build_sample(
         connections: server.connections.map(|(connections, _, _)| *connections).or_last(&last.connections),
         clients: crate::model::Clients::default(),
         evidence,
-        cost: Cost::default(),
+        ..Sample::default()
     };
     sample.evidence.idle_waits = measure_idle_waits(history, &sample);
     if clock.in_recovery {

@@ -1,5 +1,6 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
+mod activity;
 mod clients;
 mod event_buffer;
 mod fast;
@@ -7,6 +8,7 @@ mod leases;
 mod locks;
 mod low_mark;
 mod opened;
+mod pace;
 mod queue_changes;
 mod rates;
 mod run;

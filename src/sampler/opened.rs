@@ -8,7 +8,7 @@ use tokio::join;
 use super::server_figures::{self, ReadOnlyDefault};
 use super::standby;
 use crate::config::{Sampling, Thresholds};
-use crate::model::{Reading, Role, Server, Trouble};
+use crate::model::{Limits, Reading, Role, Server, Trouble};
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Found, Listing, Queue, QueueError};
@@ -27,6 +27,8 @@ pub struct Setup {
     pub profiles: Vec<Profile>,
     pub sampling: Sampling,
     pub thresholds: Thresholds,
+    /// Limits of single queues and types.
+    pub limits: Vec<Limits>,
     /// Reason why actions are off, from the command line or the configuration file.
     pub read_only: Option<String>,
 }
@@ -35,7 +37,7 @@ impl Setup {
     /// All known queues, with the default settings.
     pub fn new(conninfo: Conninfo) -> Self {
         let (sampling, thresholds) = (Sampling::default(), Thresholds::default());
-        Self { conninfo, profiles: Vec::new(), sampling, thresholds, read_only: None }
+        Self { conninfo, profiles: Vec::new(), sampling, thresholds, limits: Vec::new(), read_only: None }
     }
 }
 

@@ -10,6 +10,7 @@ use tokio::join;
 use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
+use super::activity::{ActivityWatch, Context};
 use super::fast::{Histories, Rewinds, run_pass};
 use super::opened::{Opened, Setup, open};
 use super::queue_changes::describe_changes;
@@ -44,6 +45,7 @@ pub struct Sampler {
     /// Name of the queue on the screen.
     shown: watch::Sender<Option<String>>,
     histories: Histories,
+    activity: ActivityWatch,
     rewinds: Rewinds,
     passes: u64,
     successful: u64,
@@ -65,6 +67,7 @@ impl Sampler {
             shown: watch::Sender::new(None),
             open,
             histories: Histories::default(),
+            activity: ActivityWatch::default(),
             rewinds: Rewinds::default(),
             passes: 0,
             successful: 0,
@@ -172,9 +175,14 @@ impl Sampler {
             )
         };
         let (pass, access) = timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))?;
-        let (samples, in_recovery) = pass?;
+        let (mut samples, in_recovery) = pass?;
         self.open.ensure_same_role(in_recovery)?;
         access?;
+        let (session, limits) = (&self.open.session, &self.setup.limits);
+        let context =
+            Context { session, sampling: &sampling, limits, is_standby: in_recovery, is_one_of_many };
+        let complete = Box::pin(self.activity.complete(context, queues, &mut samples));
+        timeout(deadline, complete).await.map_err(|_| Error::Deadline(deadline))?;
         Ok(samples)
     }
 
@@ -252,9 +260,11 @@ impl Sampler {
             if !after.iter().any(|new| new.name == old.name && new.relation == old.relation) {
                 self.histories.remove(&old.name);
                 self.rewinds.clients.forget(&old.name);
+                self.activity.forget(&old.name);
             }
         }
         self.rewinds.lag = Lag::default();
+        self.activity.forget_plans();
         let channels = queue::channels(&self.open.queues);
         if *self.channels.borrow() != channels {
             self.channels.send_replace(channels);

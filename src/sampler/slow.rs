@@ -236,6 +236,11 @@ impl SlowSampler {
                 // If the query fails, the job's position in the queue stays unknown.
                 job.place = queue.place_in_line(session, &job.row).await.ok();
             }
+            if let Ok(Some(job)) = &mut found
+                && matches!(job.row.state, Some(JobState::Ready | JobState::Blocked))
+            {
+                job.held_back = Box::pin(queue.hindrance(session, id)).await.ok().flatten();
+            }
             Ok(JobDetail {
                 queue: name.to_owned(),
                 id: id.to_owned(),

@@ -60,6 +60,7 @@ pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
     let actions = found.iter().flat_map(|(_, finding)| finding.actions()).chain(resume.iter().copied());
     let mut hints: Vec<Hint<'_>> = Vec::new();
     let mut screen: Option<&Binding> = None;
+    let actions = actions.filter(|action| would_help(ui, *action));
     for binding in actions.filter_map(|action| ui.app.keys().binding(action)) {
         let keys = ui.app.keys().key_text(binding.action);
         let word = if binding.action == Action::Pause { "resume" } else { binding.short };
@@ -88,6 +89,16 @@ pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
     }
     draw_hints(ui, buf, area, vec![ui.piece("   ", Role::Text)], hints);
     true
+}
+
+/// Whether a key of a runbook would do anything in this queue.
+fn would_help(ui: Ui<'_>, action: Action) -> bool {
+    ui.app.sample().is_none_or(|s| match action {
+        Action::Worker => s.ways.library.is_none(),
+        Action::ReleaseExpired => s.counts.expired.current() != Some(&0),
+        Action::Job(JobAction::Release) => s.counts.running.current() != Some(&0),
+        _ => true,
+    })
 }
 
 /// Whether the key works on this screen, with the row that is selected.

@@ -458,7 +458,7 @@ async fn a_missing_privilege_is_reported_with_the_grant_to_ask_for() {
     let v: serde_json::Value = serde_json::from_str(&watching.out).unwrap();
     assert_eq!(v["queues"][0]["ready"]["value"], 0);
     assert_eq!(v["queues"][0]["workers"], serde_json::Value::Null);
-    assert_eq!(v["queues"][0]["workers_alive"]["reason"], "no privilege");
+    assert_eq!(v["queues"][0]["workers_alive"]["reason"], "no privilege to read pgwake.workers");
     let work = run(&["work", &as_role, "--profile", "jobs", "--handler", "noop"], &[], "");
     fails(&work, 1, &["may not update", "grant update"]);
     let release = run(&["release", "--expired", "--yes", "-d", &as_role, "--profile", "jobs"], &[], "");

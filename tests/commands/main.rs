@@ -24,3 +24,4 @@ mod pauses;
 mod profile;
 mod roles;
 mod secrets;
+mod verdicts;

@@ -138,13 +138,16 @@ async fn a_role_that_cannot_see_sessions_does_not_report_a_live_worker_as_dead()
         &format!(
             "create role {role} login; grant usage on schema pgwake to {role}; grant select on all tables in schema pgwake to {role};
              insert into pgwake.jobs (job_type, run_at) values ('t', now() - interval '1 min');
-             insert into pgwake.workers (name, ledger, host, pid, version, backend) values ('alive', 'jobs', 'h', 1, '0', {pid})"
+             insert into pgwake.workers (name, ledger, host, pid, version, backend, seen_at)
+             values ('alive', 'jobs', 'h', 1, '0', {pid}, now() + interval '1 h')"
         ),
     )
     .await;
     let as_role = format!("{} user={role}", db.conninfo());
     let ran = pgwake(&["check", "--profile", "jobs", &as_role], &[], "");
     assert!(ran.out.contains("'jobs workers'=1;") && !ran.out.contains("no worker alive,"), "{ran:?}");
+    assert!(ran.out.contains("can't see other roles' sessions"), "{ran:?}");
+    let ran = pgwake(&["status", "--profile", "jobs", &as_role], &[], "");
     assert!(ran.out.contains(&format!("grant pg_read_all_stats to \"{role}\"")), "{ran:?}");
     // If row security may hide late jobs from this role, the result is UNKNOWN, not OK.
     run(&admin, "alter table pgwake.jobs enable row level security").await;

@@ -392,8 +392,7 @@ async fn a_worker_crashed_with_half_hour_leases() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_crash_with_short_leases_or_a_clean_stop_does_not_raise_worker_gone() {
-    // Leases count as short if they expire within a minute.
+async fn a_crash_with_short_leases_raises_worker_gone_and_a_clean_stop_does_not() {
     let options = DemoOptions { doomed_lease: 50 * SECOND, fallback: SECOND, ..light::options() };
     let (demo, mut queue) = Watched::demo_with(options).await;
     let client = queue.client().await;
@@ -419,16 +418,21 @@ async fn a_crash_with_short_leases_or_a_clean_stop_does_not_raise_worker_gone() 
     stop.stop();
     leaver.await.unwrap().unwrap();
     assert!(running("doomed-1").await > 0);
-    while running("doomed-1").await > 0 {
+    let mut judge = async || {
         let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
-        let judged = find("worker-gone").unwrap().1.judge(queue.tracker.facts(&sample));
-        assert_eq!(judged.verdict, Verdict::Good, "{judged:?}");
-        let mut workers = sample.workers.current().unwrap().iter();
-        if workers.any(|worker| worker.name == "doomed-1" && !worker.is_alive(sample.taken_at)) {
-            sql(&client, "update pgwake.jobs set locked_until = now() where locked_by = 'doomed-1'").await;
-        }
-        tokio::time::sleep(SECOND).await;
-    }
+        find("worker-gone").unwrap().1.judge(queue.tracker.facts(&sample))
+    };
+    let judged = wait_until("the crash is named", DEADLINE, async || {
+        Some(judge().await).filter(|judged| judged.verdict == Verdict::Bad)
+    })
+    .await;
+    assert!(
+        judged.detail.starts_with("doomed-1 is dead") && !judged.detail.contains("other"),
+        "{judged:?}"
+    );
+    sql(&client, "update pgwake.jobs set locked_until = now() where locked_by = 'doomed-1'").await;
+    wait_until("it's over", DEADLINE, async || (judge().await.verdict == Verdict::Good).then_some(()))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -545,7 +549,7 @@ async fn a_worker_sends_heartbeats_and_claims_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn workers_of_a_library_do_not_hear_wake_ups() {
+async fn workers_of_a_library_that_only_poll_are_healthy() {
     let db = library::database_of("river").await;
     let client = db.connect().await;
     sql(&client, "delete from river_job").await;
@@ -567,5 +571,13 @@ async fn workers_of_a_library_do_not_hear_wake_ups() {
             tokio::time::sleep(SECOND / 2).await;
         }
     });
-    queue.names("wake-ups-missing", WARNING).await;
+    // Wake-ups are sent, and jobs wait for up to 5 s all the same.
+    let mut has_waited = false;
+    while !has_waited {
+        queue.wait_for("healthy").await;
+        let sample = queue.sampler.sample().await.unwrap().swap_remove(0);
+        let judged = find("wake-ups-missing").unwrap().1.judge(queue.tracker.facts(&sample));
+        assert_ne!(judged.verdict, Verdict::Bad, "{judged:?}");
+        has_waited = sample.vitals.oldest_ready.current().is_some_and(|oldest| *oldest > Some(3.0));
+    }
 }

@@ -287,7 +287,10 @@ async fn a_view_can_be_watched_but_writes_are_refused() {
         all["server"]
     );
     // A view has no row locks or table statistics of its own.
-    assert_eq!(unknown(&status), ["locked_rows: \"missing\"", "table: \"not a plain table\""]);
+    assert_eq!(
+        unknown(&status),
+        ["locked_rows: \"a view doesn't show who has locked its rows\"", "table: \"not a plain table\""]
+    );
     for args in
         [&["work", "--handler", "exec", "--until-empty", "--", "true"][..], &["release", "9", "--yes"]]
     {

@@ -365,16 +365,24 @@ fn waiting_jobs_of_unknown_age_are_not_called_healthy() {
 }
 
 #[test]
-fn a_library_without_workers_is_found_even_if_there_are_too_many_jobs_to_count() {
-    let with = |idle: f64| {
+fn a_library_is_said_to_have_no_worker_only_if_no_session_could_be_one() {
+    let with = |sessions: WorkerSessions| {
         after(|t, s| {
             unreported(t, s);
             s.vitals.oldest_ready = Reading::exact(Some(300.0), s.taken_at);
-            s.evidence.idle_waits = Reading::exact(idle, s.taken_at);
+            s.activity.pace = Some(Pace::default());
+            s.activity.sessions = Reading::exact(sessions, s.taken_at);
         })
     };
-    expect(&with(1.0), "no-worker", Level::Critical, "nothing runs");
-    assert_ne!(diagnose(&with(0.5)).name, "no-worker");
+    let none = WorkerSessions::default();
+    expect(&with(none), "no-worker", Level::Critical, "probably no worker");
+    expect(
+        &with(WorkerSessions { workers: 1, ..none }),
+        "nothing-starts",
+        Level::Warn,
+        "1 session may belong",
+    );
+    expect(&with(WorkerSessions { unclear: 1, ..none }), "nothing-starts", Level::Warn, "no job starts");
 }
 
 #[test]

@@ -87,6 +87,7 @@ pub fn libraries() -> String {
          * **Indexes**: pgwake runs no slow query on a large table. It shows `—` instead of the number, and the index that would \
          help. Each section below lists these indexes.\n",
     );
+    out.push_str(&evidence_table(&libraries));
     for (p, l) in &libraries {
         out.push_str(&format!("\n## {}\n\n", l.library));
         for action in JobAction::ALL {
@@ -155,6 +156,44 @@ fn describe_action(name: &str, action: &ActionSql) -> String {
 }
 
 /// Describes when a library's leases end.
+/// What the verdict can know about each library.
+fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
+    let mut out = "\n## What pgwake can know\n\n\
+         The evidence that each library leaves for [the verdict](verdict.md). Where finished jobs leave none, pgwake has to \
+         watch for a while. Where workers leave none, it can't prove that one is dead.\n\n\
+         | library | finished jobs | errors | workers | who blocks a job | makes scheduled jobs ready | frees an expired lease |\n\
+         |---|---|---|---|---|---|---|\n"
+        .to_owned();
+    for (_, l) in libraries {
+        let sections = serde_json::to_value(l).unwrap();
+        let has =
+            |name: &str| sections[name].as_array().map_or(!sections[name].is_null(), |all| !all.is_empty());
+        let yes = |is: bool| if is { "yes" } else { "no" };
+        let has_times = !l.sources(JobState::Done).is_empty() && l.job.finished_at.is_some();
+        let in_history = sections["history"].to_string().contains("traceback");
+        let workers = match (has("workers"), sections["rescue"]["heartbeat"] == true) {
+            (true, _) => "yes",
+            (false, true) => "only those with a job",
+            (false, false) => "no",
+        };
+        let rescuer = match sections["rescue"]["by"].as_str() {
+            Some("claim") => "the next claim",
+            Some("nobody") => "nobody",
+            Some(_) => sections["rescue"]["name"].as_str().unwrap_or("maintenance").trim_end_matches(','),
+            None => "unknown",
+        };
+        out.push_str(&format!(
+            "| {} | {} | {} | {workers} | {} | {} | {rescuer} |\n",
+            l.library,
+            yes(has("history") || has_times),
+            yes(l.job.error.is_some() || in_history),
+            yes(has("blocked")),
+            sections["mover"]["name"].as_str().unwrap_or("—"),
+        ));
+    }
+    out
+}
+
 fn lease_end(l: &Library) -> &'static str {
     let until = &l.lease.until;
     if until.contains("infinity'::timestamptz") {

@@ -354,6 +354,8 @@ pub fn some_backlog(second: u64) -> Backlog {
         done
     });
     let cause = |text: &str, jobs: u64, last: i64| Cause {
+        retrying: 0,
+        last_retry: None,
         cause: clean(text),
         jobs,
         types: 1,
@@ -420,6 +422,7 @@ pub fn job_4700(second: u64, payload: bool) -> JobDetail {
     let at = server_time(second);
     let row = jobs_of_mail(second).jobs.value().unwrap()[0].clone();
     let facts = JobFacts {
+        held_back: None,
         expires: row.due,
         run_at: Some(at - TimeDelta::seconds(255)),
         row,
@@ -459,6 +462,7 @@ pub fn detail_of(id: &str, second: u64) -> JobDetail {
     let row = list.jobs.value().unwrap().iter().find(|j| j.id == id).expect("a job").clone();
     let failed = row.state == Some(JobState::Failed);
     let facts = JobFacts {
+        held_back: None,
         expires: None,
         run_at: row.due,
         status: if failed { "failed" } else { "ready" }.into(),

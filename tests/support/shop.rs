@@ -195,6 +195,11 @@ pub fn unknown(status: &Value) -> Vec<String> {
                 "due rows don't wait",
                 "has no sequence",
                 "not read yet",
+                "don't report to pgwake",
+                "known only if workers claim with",
+                "needs the extension pg_stat_statements",
+                "not reported",
+                "no session is known to listen",
             ]
             .iter()
             .all(|known| !line.contains(known))

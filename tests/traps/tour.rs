@@ -14,7 +14,8 @@ pub async fn tour(db: &Db, role: &str, profile: &str, findings: &mut Findings) {
     let mut screen = Screen::start(&[&as_role(db, role), "--profile", profile], &[], (140, 40));
     screen.wait_for("Waiting jobs");
     screen.press("2");
-    screen.wait("the types", |t| t.contains("Jobs by type") && t.to_lowercase().contains("mail"));
+    let is_listed = |t: &str| t.contains("│ ▶") && t.to_lowercase().contains("mail");
+    screen.wait("the types", |t| t.contains("Jobs by type") && is_listed(t));
     screen.press("\r");
     screen.wait("the jobs", |t| t.contains("Jobs of") && t.contains("▶"));
     screen.press("\r");

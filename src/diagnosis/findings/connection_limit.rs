@@ -8,7 +8,8 @@ finding!("connection-limit", "connection limit is reached", Critical, Lasts::Fac
 
 /// Findings that a worker without a connection causes. A pool may fill the limit of its role or database all day,
 /// so such a limit is a problem only together with one of these.
-const SYMPTOMS: &[&str] = &["no-worker", "wake-ups-missing", "leases-expired", "type-waits", "oldest-ready"];
+const SYMPTOMS: &[&str] =
+    &["no-worker", "wake-ups-missing", "leases-expired", "type-waits", "nothing-starts", "oldest-ready"];
 /// On a full server, it's enough that a job has waited this many seconds while nothing runs.
 const WAITS: f64 = 3.0;
 

@@ -1,6 +1,7 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Facts, Judged, Lasts, finding};
+use crate::model::Rescuer;
 use crate::text::{ago, counted};
 
 finding!("leases-expired", "leases stay expired", Warn, Lasts::Fact);
@@ -13,8 +14,16 @@ fn judge(facts: Facts<'_>) -> Judged {
     let first = facts.expired_leases().filter_map(|l| l.expires).min();
     let overdue = first.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
     // Ready jobs and expired leases share one claim order, so a lease behind older jobs is just waiting its turn.
-    if *expired == 0 || overdue <= facts.fallback_s || facts.oldest() > overdue {
+    let is_claimed_soon = overdue <= facts.fallback_s || facts.oldest() > overdue;
+    let is_by_claim = facts.rescuer() == Some(Rescuer::Claim);
+    let is_freed_soon =
+        facts.rescuer() == Some(Rescuer::Maintenance) && overdue <= facts.shortest_patience(None);
+    if first.is_none() || *expired == 0 || is_by_claim && is_claimed_soon || is_freed_soon {
         return Judged::good(figure);
+    }
+    if !is_by_claim {
+        let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
+        return Judged::bad(figure).because(detail);
     }
     let holders = s.holders.current().into_iter().flatten();
     let holder = holders.filter(|h| h.expired > 0).max_by_key(|h| h.expired);

@@ -6,7 +6,7 @@ pub use notify_lock::describe_notify_lock;
 
 macro_rules! findings {
     ($($module:ident)*) => {
-        $(mod $module;)*
+        $(pub(super) mod $module;)*
 
         /// All findings. Problems that stop the queue come before problems that slow it down.
         pub static FINDINGS: &[Finding] = &[$($module::FINDING),*];
@@ -28,11 +28,19 @@ findings! {
     workers_throttled
     worker_stuck
     wake_ups_missing
+    failing
+    job_repeats
+    jobs_blocked
     worker_gone
     leases_expired
+    never_claimed
+    scheduled_overdue
     type_waits
     nothing_finishes
+    job_runs_long
+    nothing_starts
     oldest_ready
+    falling_behind
     claims_empty
     old_snapshot
     claim_slow
@@ -90,6 +98,11 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
     s.evidence.locked_rows = Reading::unknown(Trouble::NotApplicable(LockedRows::NOT_ASKED.to_owned()));
     s.evidence.read_only = Reading::exact(false, AT);
     s.evidence.old_snapshot = Reading::exact(None, AT);
+    s.activity.attempts = Reading::exact(Default::default(), AT);
+    s.activity.held_back = Reading::exact(Default::default(), AT);
+    s.activity.repeats = Reading::exact(Default::default(), AT);
+    s.activity.overdue = Reading::exact(Default::default(), AT);
+    s.activity.pace = Some(Default::default());
     s
 }
 

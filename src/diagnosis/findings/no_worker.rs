@@ -1,18 +1,22 @@
 //! Jobs are due, and nobody works on them.
 
 use super::{Facts, Judged, Lasts, finding};
-use crate::model::Trouble;
-use crate::text::{ago, count, counted};
+use crate::model::{LibraryWorker, Trouble};
+use crate::text::{age, ago, count, counted};
 
 finding!("no-worker", "no worker alive", Critical, Lasts::Fact);
 
 /// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
 const RECENT: f64 = 20.0;
+/// Seconds that a worker may take to start a job without anything being wrong.
+const MOMENT: f64 = 2.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let c = &s.counts;
-    let Some(due) = facts.due() else {
+    // A library's table may lack the index for its leases.
+    let only_ready = c.ready.current().copied().filter(|_| facts.reports_no_workers());
+    let Some(due) = facts.due().or(only_ready) else {
         return Judged::unread(if c.ready.is_current() { &c.expired } else { &c.ready });
     };
     if due == 0 {
@@ -21,16 +25,18 @@ fn judge(facts: Facts<'_>) -> Judged {
             _ => Judged::good("nothing due"),
         };
     }
+    let late = facts.lateness();
+    if facts.starts_on_demand(late.job_type) && late.seconds <= late.limit_s {
+        return Judged::good("workers start on demand");
+    }
     if facts.reports_no_workers() {
-        let is_late = facts.oldest() > facts.fallback_s && !facts.is_blocked();
-        return Judged::bad_if(facts.is_idle() && is_late, format!("{} due", count(due)))
-            .because(format!("nothing runs, and nothing gets done · {}", facts.waiting()));
+        return judge_others(facts, &format!("{} due", count(due)));
     }
     let Some(workers) = facts.workers() else { return Judged::unread(&s.workers) };
     if !workers.is_empty() {
         return Judged::good(format!("{} alive", count(workers.len() as u64)));
     }
-    if facts.at_work().is_none_or(|jobs| jobs > 0) || is_done_by_others(facts) {
+    if facts.at_work().is_none_or(|jobs| jobs > 0) || is_done_by_others(facts) || is_polled(facts) {
         return Judged::good("none reports, but jobs are worked on");
     }
     let last = s.workers.current().into_iter().flatten().max_by_key(|w| w.seen_at);
@@ -56,4 +62,74 @@ fn is_done_by_others(facts: Facts<'_>) -> bool {
         .any(|w| (s.taken_at - w.seen_at).as_seconds_f64() < RECENT);
     let arrived = s.flow.arrived.current().copied().unwrap_or(0.0);
     !has_recent_report && s.flow.done.current().is_some_and(|done| *done >= 0.5 && *done >= arrived / 10.0)
+}
+
+/// Whether workers without heartbeats take jobs now and then, and their next turn isn't overdue.
+fn is_polled(facts: Facts<'_>) -> bool {
+    let pause = facts.usual_pause().filter(|pause| *pause >= MOMENT);
+    let never_reported = facts.sample.workers.current().is_some_and(Vec::is_empty);
+    never_reported
+        && pause.zip(facts.quiet_s()).is_some_and(|(pause, quiet)| quiet <= pause * 2.0)
+        && facts.standstill().is_none()
+}
+
+/// Judges a queue whose workers don't report to pgwake: by the library's heartbeats, and else by the sessions.
+fn judge_others(facts: Facts<'_>, figure: &str) -> Judged {
+    let recorded = facts.library_workers();
+    let last = recorded.iter().flatten().max_by_key(|worker| worker.seen_at).copied();
+    let live = facts.live_library_workers();
+    if live.as_ref().is_some_and(Vec::is_empty) && is_deserted(facts, last) {
+        let last = last.map_or_else(
+            || "none is registered".to_owned(),
+            |w| format!("{} was last seen {}", w.name, ago(w.silent_s(facts.sample.taken_at))),
+        );
+        return Judged::bad(figure).because(format!("{} · {last}", facts.waiting()));
+    }
+    let Some(why) = why_probably(facts) else {
+        return Judged::good(
+            live.map_or(figure.to_owned(), |live| format!("{} alive", count(live.len() as u64))),
+        );
+    };
+    Judged { title: Some("probably no worker"), ..Judged::bad(figure) }
+        .because(format!("{why} · {}", facts.waiting()))
+}
+
+/// Whether nothing speaks against a table of heartbeats in which no worker is alive. An older or differently
+/// configured worker may not register.
+fn is_deserted(facts: Facts<'_>, last: Option<&LibraryWorker>) -> bool {
+    let pause = facts
+        .usual_pause()
+        .map_or(0.0, |pause| pause * 2.0)
+        .clamp(MOMENT, facts.lateness().limit_s.max(MOMENT));
+    let works =
+        facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);
+    let has_session =
+        last.is_none() && facts.worker_sessions().is_some_and(|sessions| sessions.workers > 0);
+    !works && !has_session && facts.oldest() >= MOMENT
+}
+
+/// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
+pub(in crate::diagnosis) fn why_probably(facts: Facts<'_>) -> Option<String> {
+    let still = facts.standstill_of(facts.oldest())?;
+    let sessions = facts.worker_sessions()?;
+    let at = facts.sample.taken_at;
+    let has_beaten =
+        facts.live_library_workers().into_iter().flatten().any(|w| w.silent_s(at) < still.seconds - MOMENT);
+    // A worker that runs a long job needs no session meanwhile.
+    let may_be_busy = facts.leases().iter().any(|lease| {
+        let longest =
+            facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type).map(|usual| usual * 2.0));
+        let follows_heartbeat = facts.sample.ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+        let is_beating = follows_heartbeat && !lease.is_expired(at);
+        is_beating || facts.held_s(lease).zip(longest).is_some_and(|(held, longest)| held < longest)
+    });
+    if sessions.workers > 0 || sessions.unclear > 0 || has_beaten || may_be_busy {
+        return None;
+    }
+    Some(match still.is_proven {
+        true => {
+            format!("no job has started for {}, and no session looks like a worker's", age(still.seconds))
+        }
+        false => "no session looks like a worker's".to_owned(),
+    })
 }

@@ -1,34 +1,60 @@
 //! Workers hold jobs but finish none, while more jobs wait.
 
+use std::collections::BTreeSet;
+
 use super::{Facts, Judged, Lasts, finding};
-use crate::model::{Lease, TypeCount};
+use crate::model::Lease;
 use crate::text::{age, counted};
 
 finding!("nothing-finishes", "running, but nothing finishes", Warn, Lasts::Fact);
 
-/// Seconds without a job starting or finishing that count as a stall. Slow job types get longer (`twice_as_usual`).
-const STANDSTILL: f64 = 15.0;
+/// Seconds without a job starting or finishing that count as a stall: twice what the running types usually take.
+fn patience(facts: Facts<'_>, leases: &[Lease]) -> f64 {
+    let types: BTreeSet<&str> = leases.iter().map(|lease| lease.job_type.as_str()).collect();
+    let of_type = |job_type| facts.run_limit(job_type).unwrap_or_else(|| usual_run(facts, job_type) * 2.0);
+    types.into_iter().map(of_type).fold(facts.shortest_long_run(), f64::max)
+}
 
-/// Twice the p95 run time of the slowest job type now running, in seconds. 0 if unknown.
-fn twice_as_usual(facts: Facts<'_>, leases: &[Lease]) -> f64 {
-    let runs = |t: &&TypeCount| leases.iter().any(|lease| lease.job_type == t.job_type);
-    let types = facts.backlog.and_then(|b| b.done.current()).map_or(&[][..], |done| &done.types);
-    types.iter().filter(runs).filter_map(|t| t.times?.run.p95).fold(0.0, f64::max) / 500.0
+/// The longest recent run of this type. A type without a past is compared with the whole queue, and a queue without
+/// one may take half the limit for waiting.
+fn usual_run(facts: Facts<'_>, job_type: &str) -> f64 {
+    let activity = &facts.sample.activity;
+    let done = facts.backlog.and_then(|b| b.done.current()).map_or(&[][..], |done| &done.types);
+    let p95 =
+        done.iter().filter(|t| t.job_type == job_type).find_map(|t| t.times?.run.p95).map(|ms| ms / 1e3);
+    let recorded = activity.attempts.value().and_then(|all| all.of_type(job_type)?.longest_run_s);
+    let mut seen =
+        activity.pace.iter().flat_map(|pace| &pace.runs).filter(|runs| runs.job_type == job_type);
+    let own = [p95, recorded, seen.next().map(|runs| runs.longest_s)]
+        .into_iter()
+        .flatten()
+        .max_by(f64::total_cmp);
+    let has_no_past = activity.pace.is_some() && facts.usual_pause().is_none();
+    own.or(facts.usual_pause()).unwrap_or(if has_no_past { facts.lateness().limit_s / 2.0 } else { 0.0 })
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(running) = facts.at_work() else { return Judged::unread(&s.counts.running) };
-    let Some(done) = s.flow.done.current() else { return Judged::unread(&s.flow.done) };
-    let leases = s.leases.current().map_or(&[][..], Vec::as_slice);
-    let newest = leases.iter().filter_map(|l| l.since).max();
+    let done = s.flow.done.current();
+    if done.is_none() && s.activity.pace.is_none() {
+        return Judged::unread(&s.flow.done);
+    }
+    let leases = facts.leases();
+    let newest = leases.iter().filter_map(|lease| facts.held_s(lease)).min_by(f64::total_cmp);
     if !leases.is_empty() && newest.is_none() {
         return Judged::not_applicable("the table doesn't say when jobs started");
     }
-    let still = newest.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
-    let stands_still = still >= STANDSTILL.max(twice_as_usual(facts, leases));
-    let is_waiting = s.counts.ready.current().is_some_and(|ready| *ready > 0);
+    let still = newest.map_or(0.0, |newest| facts.quiet_s().map_or(newest, |quiet| quiet.min(newest)));
+    let stands_still =
+        done.is_none_or(|done| *done <= 0.0) && still > 0.0 && still >= patience(facts, leases);
+    // Workers that poll leave new jobs waiting for a while, however free they are.
+    let waits_long = facts.usual_pause().is_none_or(|pause| facts.oldest_free() > pause * 2.0 + 2.0);
+    let is_waiting = s.counts.ready.current().is_some_and(|ready| *ready > 0) && waits_long;
     let figure = counted(running, "job");
-    Judged::bad_if(running > 0 && is_waiting && *done <= 0.0 && stands_still, figure.clone())
-        .because(format!("{figure} running, none finished for {} · {}", age(still), facts.waiting()))
+    Judged::bad_if(running > 0 && is_waiting && stands_still, figure.clone()).because(format!(
+        "{figure} running, none finished for {} · {}",
+        age(still),
+        facts.waiting()
+    ))
 }

@@ -7,14 +7,22 @@ finding!("oldest-ready", "oldest ready job is late", Warn, Lasts::Value, figure:
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
-    let judged = Judged::above(&s.vitals.oldest_ready, facts.limits.oldest_ready_s, age);
-    let known = |reading: &crate::model::Reading<f64>| {
-        reading.current().map_or_else(|| "—".to_owned(), |r| rate(*r))
+    if facts.has_type_limits() && facts.backlog.is_none() && facts.oldest() > 0.0 {
+        return Judged::not_applicable("types have their own limits, and weren't counted yet");
+    }
+    let judged = Judged::above(&s.vitals.oldest_ready, facts.thresholds().oldest_ready_s, age);
+    let known = |mean: Option<f64>, last: &crate::model::Reading<f64>| {
+        mean.or(last.current().copied()).map_or_else(|| "—".to_owned(), rate)
     };
+    let late = facts.lateness();
+    let of_type = late.job_type.map_or_else(String::new, |job_type| {
+        format!("{job_type} has waited {}, limit {} · ", age(late.seconds), age(late.limit_s))
+    });
+    let end = facts.forecast().map_or_else(String::new, |end| format!(" · catching up, {end}"));
     judged.because(format!(
-        "{} · {} in, {} done",
+        "{of_type}{} · {} in, {} done{end}",
         facts.waiting(),
-        known(&s.flow.arrived),
-        known(&s.flow.done)
+        known(facts.trend.now.arrived, &s.flow.arrived),
+        known(facts.trend.now.done, &s.flow.done)
     ))
 }

@@ -2,43 +2,28 @@
 
 use super::{Facts, Judged, Lasts, finding};
 use crate::model::TypeCount;
-use crate::text::{age, count};
+use crate::text::{age, count, counted};
 
 finding!("type-waits", "one type of job waits", Warn, Lasts::Fact);
 
-/// A job type counts as skipped if it has waited this many times as long as any other type.
+/// A job type counts as skipped if it has waited this many times as long as any type that gets done.
 const SKIPPED: f64 = 10.0;
 /// Tolerance for comparing two measurements of the same job's age, in seconds.
 const SAME: f64 = 1.0;
+/// Other types get done if a job ended within this many seconds.
+const LATELY_S: f64 = 10.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(backlog) = facts.backlog else {
         return Judged::not_applicable("jobs by type are read less often");
     };
-    let Some(ready) = backlog.ready.current() else { return Judged::unread(&backlog.ready) };
-    let oldest = |t: &TypeCount| t.edge.unwrap_or(0.0);
-    let is_open = |t: &&TypeCount| !facts.pauses().iter().any(|pause| pause.covers(&t.job_type));
-    // A type's oldest job may have been claimed since the backlog was read. If so, the sample has no job that old.
-    let since = (facts.sample.taken_at - backlog.taken_at).as_seconds_f64();
-    let first = facts.sample.vitals.oldest_ready.current();
-    let still_waits =
-        |t: &&TypeCount| first.is_none_or(|first| first.is_some_and(|age| age + SAME >= oldest(t) + since));
-    let mut types: Vec<&TypeCount> = ready.types.iter().filter(is_open).filter(still_waits).collect();
-    types.sort_by(|a, b| oldest(b).total_cmp(&oldest(a)));
-    let Some(first) = types.first().filter(|t| oldest(t) > facts.limits.oldest_ready_s) else {
+    if !backlog.ready.is_current() {
+        return Judged::unread(&backlog.ready);
+    }
+    let types = waiting_types(facts);
+    let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of, &types)?)))
+    else {
         return Judged::good("none");
-    };
-    let workers = facts.workers().unwrap_or_default();
-    let is_claimed = workers.iter().any(|w| w.types.is_empty() || w.types.contains(&first.job_type));
-    let next = types.get(1).map_or(0.0, |t| oldest(t));
-    let is_done = facts.sample.flow.done.current().is_some_and(|done| *done > 0.0);
-    let leases = facts.sample.leases.current().map_or(&[][..], Vec::as_slice);
-    let is_running = leases.iter().any(|l| l.job_type == first.job_type);
-    let is_skipped = is_done && !is_running && next * SKIPPED < oldest(first);
-    let reason = match (workers.is_empty(), is_claimed) {
-        (false, false) => "no worker claims this type",
-        _ if is_skipped => "other types get done",
-        _ => return Judged::good("none"),
     };
     let waited = age(oldest(first));
     Judged::bad(format!("{} for {waited}", first.job_type)).because(format!(
@@ -46,4 +31,106 @@ fn judge(facts: Facts<'_>) -> Judged {
         count(first.jobs),
         first.job_type
     ))
+}
+
+/// The finding for one type.
+pub(in crate::diagnosis) fn of_type(facts: Facts<'_>, job_type: &str) -> Option<String> {
+    let types = waiting_types(facts);
+    let of = types.iter().find(|of| of.job_type == job_type)?;
+    Some(format!(
+        "jobs of type {job_type} have waited for up to {} · {}",
+        age(oldest(of)),
+        why_it_waits(facts, of, &types)?
+    ))
+}
+
+fn oldest(of: &TypeCount) -> f64 {
+    of.edge.unwrap_or(0.0)
+}
+
+/// The longest wait comes first.
+fn waiting_types(facts: Facts<'_>) -> Vec<&TypeCount> {
+    // A type's oldest job may have been claimed since the backlog was read. If so, the sample has no job that old.
+    let since =
+        facts.backlog.map_or(0.0, |backlog| (facts.sample.taken_at - backlog.taken_at).as_seconds_f64());
+    let first = facts.sample.vitals.oldest_ready.current();
+    let still_waits =
+        |t: &&TypeCount| first.is_none_or(|first| first.is_some_and(|age| age + SAME >= oldest(t) + since));
+    let mut types: Vec<&TypeCount> = facts.ready_types().filter(still_waits).collect();
+    types.sort_by(|a, b| oldest(b).total_cmp(&oldest(a)));
+    types
+}
+
+fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<String> {
+    let (job_type, waited) = (of.job_type.as_str(), oldest(of));
+    if waited <= facts.shortest_patience(Some(job_type))
+        || facts.leases().iter().any(|l| l.job_type == job_type)
+    {
+        return None;
+    }
+    if let Some(why) =
+        why_unserved(facts, job_type).filter(|_| ran_ago(facts, job_type).is_none_or(|ago| ago > LATELY_S))
+    {
+        return Some(why);
+    }
+    let patience = patience(facts, job_type);
+    let has_run = ran_ago(facts, job_type).is_some_and(|ago| ago < patience.min(waited));
+    // In a backlog, the types that get done wait, too.
+    let gets_done = |other: &&&TypeCount| {
+        other.job_type != job_type
+            && (facts.sample.activity.pace.is_none()
+                || ran_ago(facts, &other.job_type).is_some_and(|ago| ago < patience)
+                || oldest(other) < waited / 2.0)
+    };
+    let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
+    (waited > patience && !has_run && are_others_done(facts, waited) && next * SKIPPED < waited)
+        .then(|| "other types get done".to_owned())
+}
+
+/// Whether any job ran lately, and long after those of the waiting type became due.
+fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
+    match facts.sample.activity.pace {
+        Some(_) => facts.quiet_s().is_some_and(|quiet| quiet < LATELY_S.min(waited / 2.0)),
+        None => facts.sample.flow.done.current().is_some_and(|done| *done > 0.0),
+    }
+}
+
+/// How long this type may be passed over.
+fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
+    let activity = &facts.sample.activity;
+    let has_blocked =
+        activity.held_back.current().is_some_and(|held| held.blocked.iter().any(|group| group.are_ready));
+    if activity.pace.is_none() || has_blocked {
+        return facts.wait_limit(Some(job_type));
+    }
+    let past = activity.attempts.current().and_then(|attempts| attempts.of_type(job_type));
+    let usual = facts.usual_pause();
+    match past.and_then(|past| past.longest_wait_s) {
+        Some(longest) => facts.patience(Some(job_type), Some(longest.max(usual.unwrap_or(0.0)))),
+        // A type without a past may have slower workers than the others.
+        None => facts.patience(Some(job_type), usual).max(facts.shortest_patience(Some(job_type)) * 2.0),
+    }
+}
+
+/// Seconds since a job of this type was last known to run.
+fn ran_ago(facts: Facts<'_>, job_type: &str) -> Option<f64> {
+    let activity = &facts.sample.activity;
+    let recorded =
+        activity.attempts.current().and_then(|attempts| attempts.of_type(job_type)?.outcomes.last_end_s());
+    let seen = activity.pace.iter().flat_map(|pace| &pace.runs).filter(|runs| runs.job_type == job_type);
+    let seen = seen.map(|runs| (facts.sample.taken_at - runs.last).as_seconds_f64());
+    seen.chain(recorded).min_by(f64::total_cmp)
+}
+
+/// Says so if workers are alive, and all of them say that they serve other types or queues.
+fn why_unserved(facts: Facts<'_>, job_type: &str) -> Option<String> {
+    let own = facts.workers().unwrap_or_default();
+    if !own.is_empty() {
+        let is_claimed = own.iter().any(|w| w.types.is_empty() || w.types.iter().any(|t| t == job_type));
+        return (!is_claimed).then(|| "no worker claims this type".to_owned());
+    }
+    let others = facts.live_library_workers().filter(|live| !live.is_empty())?;
+    let workers = counted(others.len() as u64, "worker");
+    (!others.iter().any(|w| w.serves(job_type)))
+        .then(|| format!("{workers} alive, but none serves this queue"))
 }

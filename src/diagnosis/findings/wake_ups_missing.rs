@@ -1,7 +1,7 @@
 //! Workers are idle although jobs wait, or find most jobs without a wake-up.
 
 use super::{Facts, Judged, Lasts, finding};
-use crate::model::BudgetState;
+use crate::model::{BudgetState, WorkerRow};
 use crate::text::{age, percent};
 
 finding!("wake-ups-missing", "wake-ups don't arrive", Warn, Lasts::Fact);
@@ -10,8 +10,8 @@ finding!("wake-ups-missing", "wake-ups don't arrive", Warn, Lasts::Fact);
 const NOT_WOKEN: f64 = 2.0;
 /// Shorter limit on a job's wait, in seconds, for when pgwake's own listener receives no wake-ups either.
 const NOT_ANNOUNCED: f64 = 0.5;
-/// For another library's queue: the tolerated share of time in which jobs are due but nothing runs.
-const IDLE_WAITS: f64 = 0.3;
+/// In a library's queue, the wait must be this long, too, because many of their workers also poll every few seconds.
+const NOT_POLLED: f64 = 6.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
     if facts.reports_no_workers() {
@@ -19,12 +19,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let vitals = &facts.sample.vitals;
     let workers = facts.workers().unwrap_or_default();
-    let is_silent = facts.heard.is_some_and(|heard| heard.is_silent && heard.longest_wait_s >= NOT_ANNOUNCED);
+    let is_silent =
+        facts.heard.is_some_and(|heard| heard.is_silent && heard.longest_wait_s >= NOT_ANNOUNCED);
     // No wake-up is sent when a scheduled job becomes due. pgwake's workers track due times, but workers that use the
-    // SQL functions only poll every 30 s.
+    // SQL functions may only poll.
     let are_idle =
-        facts.is_idle() && facts.oldest() >= NOT_WOKEN && workers.iter().any(|worker| !worker.uses_sql());
-    if may_claim(facts) && (is_silent || are_idle) {
+        facts.is_idle() && facts.oldest() >= NOT_WOKEN && workers.iter().any(|w| sleeps(facts, w));
+    let listens = workers.iter().any(|worker| !worker.uses_sql());
+    if listens && may_claim(facts) && (is_silent || are_idle) {
         let reason = if is_silent { "jobs arrive without a wake-up" } else { "workers are idle" };
         return Judged::bad(reason).because(format!(
             "{reason}, so workers find them by their fallback scan within {} · {}",
@@ -44,14 +46,36 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
 }
 
-/// Judges another library's queue, whose workers send no heartbeats. If wake-ups are sent but jobs wait while nothing
-/// runs, the workers aren't receiving the wake-ups.
+/// Whether a worker is awake enough to report, but doesn't look for the jobs that wait. If no wake-up is sent, that
+/// needs no proof. Otherwise the worker may as well be frozen, or claim in vain.
+fn sleeps(facts: Facts<'_>, worker: &WorkerRow) -> bool {
+    let reported_s = (facts.sample.taken_at - worker.seen_at).as_seconds_f64();
+    let has_reported =
+        reported_s + 1.0 < facts.oldest() && worker.idle_s.is_none_or(|idle| idle >= NOT_WOKEN);
+    has_reported || facts.heard.is_none_or(|heard| heard.per_second == 0.0)
+}
+
+/// Judges somebody else's queue. Its workers may well poll, so this needs a session that listens, and new jobs for which
+/// the library's wake-up wasn't sent.
 fn judge_library(facts: Facts<'_>) -> Judged {
-    let waits = &facts.sample.evidence.idle_waits;
-    let Some(share) = waits.current() else { return Judged::unread(waits) };
-    let is_announced = facts.heard.is_some_and(|heard| heard.per_second > 0.0);
-    Judged::bad_if(is_announced && *share >= IDLE_WAITS && !facts.is_blocked(), percent(*share)).because(format!(
-        "wake-ups are sent, but jobs wait until the next fallback scan · {}",
+    if !facts.sample.ways.always_wakes {
+        return Judged::not_applicable("its workers may poll");
+    }
+    let sessions = facts.worker_sessions().unwrap_or_default();
+    // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
+    let is_there =
+        sessions.workers > 0 || facts.live_library_workers().is_some_and(|live| !live.is_empty());
+    let was_woken = facts.heard.is_some_and(|heard| heard.was_heard)
+        && facts.usual_pause().is_some_and(|pause| pause <= NOT_WOKEN);
+    let listens = sessions.listeners > 0 || is_there && was_woken;
+    let is_silent = facts.heard.is_some_and(|heard| heard.is_silent);
+    let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
+    let is_idle = facts.at_work() == Some(0) && !facts.is_blocked();
+    if !(listens && is_silent && is_idle && waited >= NOT_POLLED) {
+        return Judged::good("no");
+    }
+    Judged::bad("jobs arrive without a wake-up").because(format!(
+        "a worker listens, but jobs arrive without a wake-up and wait for its next poll · {}",
         facts.waiting()
     ))
 }

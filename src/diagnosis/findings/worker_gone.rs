@@ -1,39 +1,59 @@
-//! A dead worker holds leases that won't expire soon, so no other worker can claim those jobs.
+//! A worker that's proven to be gone still holds leases, so no other worker runs those jobs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, HashMap};
 
 use super::{Facts, Judged, Lasts, finding};
+use crate::diagnosis::orphans::{Death, Held};
 use crate::model::Lease;
-use crate::text::{age, counted};
+use crate::text::counted;
 
 finding!("worker-gone", "a dead worker holds jobs", Warn, Lasts::ConfirmedFact);
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
-    if !s.workers.is_current() {
+    let follows_heartbeat = s.ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+    if !s.workers.is_current() && !s.library_workers.is_current() && !follows_heartbeat {
         return Judged::unread(&s.workers);
     }
-    let gone: BTreeSet<&str> = facts.gone_workers().map(|w| w.name.as_str()).collect();
-    let left = |l: &Lease| l.expires.map_or(f64::INFINITY, |at| (at - s.taken_at).as_seconds_f64());
-    // Ignore leases that expire within `oldest_ready_s`, because any job is allowed to wait that long.
-    let is_long = |l: &&Lease| left(l) > facts.limits.oldest_ready_s;
-    let mut workers: BTreeMap<&str, (u64, f64)> = BTreeMap::new();
-    for lease in leases.iter().filter(|l| gone.contains(l.holder.as_str())).filter(is_long) {
-        let (jobs, longest) = workers.entry(&lease.holder).or_default();
-        (*jobs, *longest) = (*jobs + 1, longest.max(left(lease)));
-    }
-    let Some((name, (jobs, longest))) = workers.iter().max_by_key(|(_, (jobs, _))| *jobs) else {
+    let orphans = find_orphans(facts, leases);
+    let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
         return Judged::good("none");
     };
-    let jobs = counted(*jobs, "job");
-    let until = match longest {
-        longest if longest.is_finite() => format!("until the leases expire in {}", age(*longest)),
-        _ => "because the leases never expire".to_owned(),
-    };
-    let others = match workers.len() - 1 {
+    let jobs = counted(leases.len() as u64, "job");
+    let last_end = leases.iter().map(|lease| lease.expires).collect::<Option<Vec<_>>>();
+    let until = facts.about_wait_for_rescue(last_end.and_then(|ends| ends.into_iter().max()));
+    let others = match orphans.len() - 1 {
         0 => String::new(),
         others => format!(" · and {}", counted(others as u64, "other worker")),
     };
-    Judged::bad(jobs.clone()).because(format!("{name} is dead, and its {jobs} can't run {until}{others}"))
+    let whose = if *death == Death::Restarted {
+        format!("{jobs} of the old process")
+    } else {
+        format!("its {jobs}")
+    };
+    Judged::bad(jobs).because(format!("{}, and {whose} can't run {until}{others}", death.describe(name)))
+}
+
+/// The leases of each worker that is gone. Those of paused jobs hurt nobody.
+fn find_orphans<'a>(facts: Facts<'_>, leases: &'a [Lease]) -> BTreeMap<(&'a str, Death), Vec<&'a Lease>> {
+    let mut by_holder: HashMap<&str, Vec<&Lease>> = HashMap::new();
+    for lease in leases.iter().filter(|l| !facts.pauses().iter().any(|pause| pause.covers(&l.job_type))) {
+        by_holder.entry(&lease.holder).or_default().push(lease);
+    }
+    let mut orphans: BTreeMap<_, Vec<&Lease>> = BTreeMap::new();
+    for (holder, leases) in by_holder {
+        // Looking up the worker for each of thousands of leases would slow down the screen.
+        let since = leases.iter().filter_map(|lease| lease.since).min();
+        let expires = leases.iter().filter_map(|lease| lease.expires).min();
+        if facts.death(Held { holder, since, expires }).is_none() {
+            continue;
+        }
+        for lease in leases {
+            if let Some(death) = facts.death(Held { holder, since: lease.since, expires: lease.expires }) {
+                orphans.entry((holder, death)).or_default().push(lease);
+            }
+        }
+    }
+    orphans
 }

@@ -107,7 +107,7 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_next_scheduled_seconds", QUEUE, "Time until the next scheduled job is due. Missing if none is scheduled.").with_value(|s| flat(&s.next_scheduled)),
     metric("pgwake_arrived_jobs_per_second", QUEUE, "New jobs per second, estimated from the id sequence.").with_value(|s| s.flow.arrived.current().copied()),
     metric("pgwake_done_jobs_per_second", QUEUE, "Finished jobs per second, an estimate.").with_value(|s| s.flow.done.current().copied()),
-    metric("pgwake_workers_alive", QUEUE, "Workers with a heartbeat in the last 15 s.").with_value(|s| Some(alive(s)?.count() as f64)),
+    metric("pgwake_workers_alive", QUEUE, "Workers whose heartbeat is recent.").with_value(|s| Some(*s.workers_alive().current()? as f64)),
     metric("pgwake_workers_waiting_for_budget", QUEUE, "Workers that have used up their budget of jobs and wait for the next period.").with_value(|s| Some(alive(s)?.filter(|w| w.budget == BudgetState::Waiting).count() as f64)),
     metric("pgwake_holders", QUEUE, "Workers that hold a lease, among the leases that were read.").with_value(|s| s.holders.current().map(|h| h.len() as f64)),
     metric("pgwake_claim_error_ratio", QUEUE, "Share of claims in the last minute that the server refused. Missing without claims.").with_value(|s| flat(&s.vitals.claim_errors)),

@@ -4,14 +4,16 @@
 //! computed states, one table per state, and leases by heartbeat or advisory lock therefore need no special code. Any
 //! string may use placeholders: `{schema}` is the quoted schema, `{schema_name}` the schema escaped for a literal,
 //! `{schema_literal}` the quoted schema escaped for a literal, `{table}` the qualified table, `{*}` the text matched by
-//! `*` in the table name, and `{now}` the server's time in the form that the table uses.
+//! `*` in the table name, `{now}` the server's time in the form that the table uses, and `{rescue_after}` the interval
+//! `rescue.after`.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::ActionSql;
-use crate::model::{Fencing, JobState};
+use super::sections::{BlockedSql, HistorySql, SessionsSql, WorkersSql};
+use crate::model::{Fencing, JobState, Rescue};
 use crate::text::{clean, quote_literal};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +53,19 @@ pub struct Library {
     #[serde(deserialize_with = "read_states")]
     pub states: BTreeMap<JobState, Vec<RowSource>>,
     pub lease: LeaseSql,
+    /// Alternatives: the first one that fits the schema and has its index is used.
+    #[serde(default)]
+    pub(in crate::queue) history: Vec<HistorySql>,
+    pub(in crate::queue) workers: Option<WorkersSql>,
+    /// Alternatives, as for `history`.
+    #[serde(default)]
+    pub(in crate::queue) blocked: Vec<BlockedSql>,
+    pub(in crate::queue) mover: Option<MoverSql>,
+    pub(in crate::queue) rescue: Option<Rescue>,
+    pub(in crate::queue) sessions: Option<SessionsSql>,
+    /// Whether each new job that is due sends a wake-up.
+    #[serde(default)]
+    pub(in crate::queue) always_wakes: bool,
     pub pauses: Option<PausesSql>,
     #[serde(default)]
     pub release: ActionSql,
@@ -109,6 +124,26 @@ pub struct JobSql {
     pub waits_for: Option<String>,
     /// Whether a failed job was given up by a person, in a table that has no state for cancelled jobs.
     pub given_up: Option<String>,
+    /// Whether the last attempt of a waiting job failed. By default: it has attempts, and an error if the table has one.
+    pub has_failed: Option<String>,
+    /// When that was. By default `started_at`.
+    pub failed_at: Option<String>,
+    /// Earlier runs of a running job that ended without a result. By default `expiries`.
+    pub lost_runs: Option<String>,
+    /// Why no worker can ever claim a ready job; null if one can.
+    pub unclaimable: Option<String>,
+}
+
+/// The process that makes scheduled jobs ready.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct MoverSql {
+    pub name: String,
+    /// Its role in `workers`.
+    pub role: Option<String>,
+    /// The jobs that it moves. By default the scheduled ones.
+    #[serde(default)]
+    pub rows: Vec<RowSource>,
 }
 
 /// Rows of a state. A profile may give only the condition, or several sources if each has its own index.
@@ -236,6 +271,9 @@ impl Library {
         if let Some(unknown) = self.index.keys().find(|k| !INDEXED.contains(&k.as_str())) {
             return Some(format!("index.{unknown}: not one of {}", INDEXED.join(", ")));
         }
+        if self.history.iter().any(|history| !history.select.contains("$1")) {
+            return Some("history.select: must end with limit $1".to_owned());
+        }
         self.action_problem().or_else(|| self.state_problem())
     }
 
@@ -265,4 +303,7 @@ const INDEXED: &[&str] = &[
     "oldest",
     "next",
     "leases",
+    "history",
+    "blockers",
+    "mover",
 ];

@@ -13,6 +13,7 @@ mod expr;
 mod library;
 mod only_if;
 mod parse;
+mod sections;
 mod template;
 
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,7 @@ pub use expr::MAX_EXPIRIES;
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub use parse::ProfileError;
+pub(in crate::queue) use sections::{BlockedSql, HistorySql};
 pub(in crate::queue) use template::JOB_ID;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -158,6 +160,12 @@ impl Profile {
             JobState::Cancelled => self.states.cancelled.as_ref().unwrap_or(&self.states.failed),
             _ => &self.states.ready,
         }
+    }
+
+    /// Sets the time after which the library takes a running job for lost. Returns whether it has such a time.
+    pub(crate) fn set_rescue_after(&mut self, seconds: u64) -> bool {
+        let after = self.library.as_mut().and_then(|library| library.rescue.as_mut()?.after.as_mut());
+        after.map(|after| *after = seconds).is_some()
     }
 
     /// The name of the library that the table belongs to; `None` for a plain profile.

@@ -10,8 +10,11 @@ const NOT_HERE: &str = "this version of the library's schema lacks something tha
 impl Library {
     /// All `only_if` conditions, each once.
     pub(in crate::queue) fn conditions(&self) -> BTreeSet<&str> {
-        let sources = self.states.values().flatten();
+        let sources = self.states.values().flatten().chain(self.mover.iter().flat_map(|mover| &mover.rows));
         let mut all: Vec<&Option<String>> = sources.map(|source| &source.only_if).collect();
+        all.extend(self.history.iter().map(|history| &history.only_if));
+        all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
+        all.extend(self.workers.iter().map(|workers| &workers.only_if));
         let sections = [&self.release, &self.retry, &self.give_up, &self.run_now];
         let sections = sections.into_iter().chain(&self.retry_cancelled).chain(&self.give_up_blocked);
         for first in sections {
@@ -27,9 +30,12 @@ impl Library {
     /// Keeps the parts that have no condition, or one of those that are `met`.
     pub(in crate::queue) fn keep_fitting(&mut self, met: &BTreeSet<String>) {
         let fits = |only_if: &Option<String>| only_if.as_ref().is_none_or(|sql| met.contains(sql));
-        for sources in self.states.values_mut() {
+        for sources in self.states.values_mut().chain(self.mover.iter_mut().map(|mover| &mut mover.rows)) {
             sources.retain(|source| fits(&source.only_if));
         }
+        self.history.retain(|history| fits(&history.only_if));
+        self.blocked.retain(|blocked| fits(&blocked.only_if));
+        self.workers.take_if(|workers| !fits(&workers.only_if));
         let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
         let sections =
             sections.into_iter().chain(&mut self.retry_cancelled).chain(&mut self.give_up_blocked);

@@ -53,7 +53,10 @@ impl Profile {
 
 impl Library {
     fn fill_names(&self, schema: &str, table: &str, star: &str) -> Option<Self> {
+        let rescue_after = self.rescue.as_ref().and_then(|rescue| rescue.after);
+        let rescue_after = rescue_after.map_or("null".to_owned(), |seconds| format!("'{seconds} seconds'"));
         let names = [
+            ("{rescue_after}", format!("{rescue_after}::interval")),
             ("{schema}", quote_ident(schema)),
             ("{schema_name}", schema.replace('\'', "''")),
             ("{schema_literal}", quote_ident(schema).replace('\'', "''")),

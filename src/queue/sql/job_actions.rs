@@ -71,10 +71,16 @@ pub(super) fn group_by_type(types: &Types, rows: &str, more: &str) -> String {
 /// Groups failed jobs by [`cause`]. `failed` selects kind, error and ended, with $1 as limit; $2 limit of causes.
 pub(super) fn group_by_cause(types: &Types, failed: &str) -> String {
     format!(
-        "select {}, count(*), count(distinct s.kind), {}, min(s.ended), max(s.ended), (sum(count(*)) over ())::int8\n\
-         from (select {} as cause, f.kind, f.ended from (\n{failed}\n) f) s\ngroup by s.cause\norder by 2 desc, s.cause\nlimit $2",
+        "select {}, count(*) filter (where not s.waits),\n       \
+         coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), {},\n       \
+         coalesce(min(s.ended) filter (where not s.waits), min(s.ended)),\n       \
+         coalesce(max(s.ended) filter (where not s.waits), max(s.ended)),\n       \
+         (sum(count(*) filter (where not s.waits)) over ())::int8,\n       \
+         count(*) filter (where s.waits), max(s.ended) filter (where s.waits)\n\
+         from (select {} as cause, f.kind, f.ended, f.waits from (\n{failed}\n) f) s\n\
+         group by s.cause\norder by 2 desc, 8 desc, s.cause\nlimit $2",
         types.excerpt("s.cause", NAME),
-        types.excerpt("min(s.kind)", NAME),
+        types.excerpt("coalesce(min(s.kind) filter (where not s.waits), min(s.kind))", NAME),
         cause("f.error"),
     )
 }

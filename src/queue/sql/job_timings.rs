@@ -50,7 +50,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// The newest job that workers have reached: a running job, or the first ready job.
-    fn newest_reached(&self, missing: &MissingFigures) -> String {
+    pub(super) fn newest_reached(&self, missing: &MissingFigures) -> String {
         let id = &self.l.job.id;
         let mut reached = vec![format!("(select {id} as id from {} t where false)", self.p.relation())];
         for (state, limit) in [(JobState::Running, "$1"), (JobState::Ready, "1")] {

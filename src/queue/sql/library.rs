@@ -126,7 +126,7 @@ impl LibraryBuilder<'_> {
         vec![self.since_mark(until, mark), format!(" and {until} is null and {mark}::float8 = '-infinity'")]
     }
 
-    fn due(&self, source: &RowSource) -> String {
+    pub(super) fn due(&self, source: &RowSource) -> String {
         format!("({})", source.due.as_ref().unwrap_or(&self.l.job.run_at))
     }
 
@@ -365,10 +365,18 @@ impl LibraryBuilder<'_> {
             let ended = self.finite(self.l.job.finished_at.as_ref());
             let order = self.order_by(source, JobState::Failed, missing);
             format!(
-                "(select {kind} as kind, ({error})::text as error, {ended} as ended from {rows}{order} limit $1)"
+                "(select {kind} as kind, ({error})::text as error, {ended} as ended, false as waits from {rows}{order} limit $1)"
             )
         });
-        group_by_cause(self.types, &failed)
+        let mut sources = vec![failed];
+        if let Some(has_failed) = self.has_failed().filter(|_| self.l.job.error.is_some()) {
+            let (kind, ended) = (self.kind(), self.finite(self.failed_at()));
+            let waiting = self.first_rows(&[JobState::Scheduled, JobState::Ready], missing);
+            sources.extend(waiting.iter().map(|rows| {
+                format!("(select {kind}, ({error})::text, {ended}, true from {rows} where {has_failed} limit $1 / 2)")
+            }));
+        }
+        group_by_cause(self.types, &sources.join("\nunion all\n"))
     }
 
     /// ` order by …`, or an empty string if no index provides that order.
@@ -577,12 +585,16 @@ impl LibraryBuilder<'_> {
 
     /// Finds the transactions that have locked any of the first $1 ready jobs.
     fn locked_rows(&self, missing: &MissingFigures) -> String {
-        let source = self.l.sources(JobState::Ready).iter().find(|source| source.from.is_none());
-        let Some(source) = source.filter(|_| !missing.lacks_state(JobState::Ready)) else {
-            return String::new();
+        let sources = self.l.sources(JobState::Ready).iter().filter(|source| source.from.is_none());
+        let first = |source| {
+            let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
+            format!("(select t.xmax as x from {rows}{order} limit $1)")
         };
-        let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
-        lockers_of(&format!("select t.xmax as x from {rows}{order} limit $1"))
+        let firsts: Vec<String> = sources.map(first).collect();
+        if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
+            return String::new();
+        }
+        lockers_of(&firsts.join("\n  union all "))
     }
 }
 

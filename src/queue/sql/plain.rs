@@ -53,6 +53,8 @@ impl Builder<'_> {
                 id: id.clone(),
                 waits_for: None,
                 given_up: self.is_given_up(),
+                lost_runs: self.lost_runs(),
+                ..JobSql::default()
             },
             states,
             lease: LeaseSql {
@@ -70,6 +72,15 @@ impl Builder<'_> {
             wake: Some("'ready'".to_owned()),
             ..Library::default()
         }
+    }
+
+    /// In a table that counts claims, earlier attempts without an error had no result.
+    fn lost_runs(&self) -> Option<String> {
+        let (p, c) = (self.p, &self.p.columns);
+        let counts_claims = c.expiries.is_none() && c.attempts.is_some() && p.counts_crashes();
+        let error = c.last_error.as_ref().filter(|_| counts_claims)?;
+        let attempts = self.types.whole(p, c.attempts.as_ref());
+        Some(format!("case when {} is null then {attempts} - 1 end", p.t(error)))
     }
 
     /// Whether a job in the failed state was stopped on purpose. `None` if its row doesn't show that.

@@ -201,14 +201,14 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, w: &[usize]) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
     let since = cause.first.map_or_else(|| "—".to_owned(), |at| ui.app.clock(at));
-    let last = match cause.last {
+    let last = match cause.newest() {
         None => ui.piece("—", Role::Unknown),
         Some(_) if is_growing(cause, now) => ui.piece("still growing", Role::Warn),
         Some(at) => ui.piece(ago((now - at).as_seconds_f64()), Role::Dim),
     };
     let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
     vec![
-        grid::right_cell(ui, &count(cause.jobs), w[0], Role::Warn),
+        grid::right_cell(ui, &count(cause.all_jobs()), w[0], Role::Warn),
         vec![ui.piece(fit(text, w[1]), Role::Text)],
         grid::text_cell(ui, &types, w[2], Role::Text),
         vec![ui.piece(since, Role::Dim)],

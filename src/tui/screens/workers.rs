@@ -24,6 +24,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, &list), border);
     let empty = match ui.app.sample() {
         None => ("no data yet".to_owned(), Role::Unknown),
+        Some(s) if s.library_workers.is_current() => {
+            ("the library lists no worker, and no job is running".to_owned(), Role::Warn)
+        }
         Some(s) => match (s.workers.value(), s.workers.trouble()) {
             (None, Some(why)) if s.holders.is_current() => {
                 (format!("— {why}; no job is running"), Role::Unknown)
@@ -53,12 +56,19 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
             pieces.push(ui.piece(format!(" · {dead} dead with jobs"), Role::Warn));
         }
     }
+    let has_own_table = !s.library_workers.is_unread();
+    if let Some(alive) = s.workers_alive().current().filter(|_| has_own_table && !ui.app.is_stale(ui.now)) {
+        pieces.push(ui.piece(format!(" · {alive} alive"), Role::Dim));
+    }
     pieces.extend(held_and_expired(ui, s));
-    let silent = list.iter().filter(|w| w.row.is_none()).count();
+    let silent = list.iter().filter(|w| w.row.is_none() && w.of_library.is_none()).count();
     if silent > 0 {
         pieces.push(ui.piece(format!(" · {silent} without reports"), Role::Dim));
     }
-    pieces.extend(title_note(ui, &s.workers));
+    match has_own_table {
+        true => pieces.extend(title_note(ui, &s.library_workers)),
+        false => pieces.extend(title_note(ui, &s.workers)),
+    }
     pieces
 }
 
@@ -73,7 +83,10 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
 }
 
 fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
-    let role = row_role(ui, |s| &s.workers);
+    let role = match line.of_library {
+        Some(_) => row_role(ui, |s| &s.library_workers),
+        None => row_role(ui, |s| &s.workers),
+    };
     let now = ui.app.server_now(ui.now);
     let mut cells = vec![
         grid::text_cell(ui, &line.name, w[0], role),
@@ -87,6 +100,11 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
             true => grid::right_cell(ui, "—", *w, Role::Dim),
             false => grid::text_cell(ui, "—", *w, Role::Dim),
         }));
+        if let Some(host) = line.of_library.as_ref().and_then(|worker| worker.host.as_ref())
+            && let Some((cell, w)) = cells.iter_mut().zip(w).nth(WorkerLine::COLUMNS.len() - 1)
+        {
+            *cell = grid::text_cell(ui, host, *w, Role::Dim);
+        }
         return cells;
     };
     if w.len() > cells.len() {

@@ -152,6 +152,7 @@ pub fn trim_lists(sample: &Sample) -> Sample {
         leases: cut(&sample.leases),
         holders: cut(&sample.holders),
         workers: cut(&sample.workers),
+        library_workers: cut(&sample.library_workers),
         sessions: cut(&sample.sessions),
         ..sample.clone()
     }

@@ -8,7 +8,9 @@ use super::sessions::{self, SessionLine};
 use super::table::{Row, Table};
 use super::{App, JobsView, Screen, events};
 use crate::diagnosis::Facts;
-use crate::model::{Backlog, Cause, Holder, JobRow, JobState, JobTimes, Lease, Now, Pause, WorkerRow};
+use crate::model::{
+    Backlog, Cause, Holder, JobRow, JobState, JobTimes, Lease, LibraryWorker, Now, Pause, WorkerRow,
+};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum List {
@@ -255,11 +257,12 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
     lines
 }
 
-/// A worker that reports to `pgwake.workers`, or one known only by its leases.
+/// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WorkerLine {
     pub name: String,
     pub row: Option<WorkerRow>,
+    pub of_library: Option<LibraryWorker>,
     pub holder: Option<Holder>,
     pub here: bool,
 }
@@ -283,23 +286,34 @@ fn worker_lines(app: &App) -> Vec<WorkerLine> {
         .map(|row| WorkerLine {
             name: row.name.clone(),
             row: Some(row.clone()),
+            of_library: None,
             holder: app.holder_named(&row.name).cloned(),
             here: here == Some(row.name.as_str()),
         })
         .collect();
-    let names: std::collections::HashSet<&str> = rows.iter().map(|r| r.name.as_str()).collect();
+    let others = sample.library_workers.value().map_or(&[][..], Vec::as_slice);
+    for worker in others {
+        let holder = app.holder_named(&worker.name).cloned();
+        if holder.is_some() || worker.silent_s(sample.taken_at) <= worker.dead_after_s + GONE_S as f64 {
+            let (name, of_library) = (worker.name.clone(), Some(worker.clone()));
+            lines.push(WorkerLine { name, row: None, of_library, holder, here: false });
+        }
+    }
+    let names = rows.iter().map(|r| r.name.as_str()).chain(others.iter().map(|w| w.name.as_str()));
+    let names: std::collections::HashSet<&str> = names.collect();
     for holder in sample.holders.value().into_iter().flatten() {
         if !names.contains(holder.name.as_str()) {
             let here = here == Some(holder.name.as_str());
             let (name, holder) = (holder.name.clone(), Some(holder.clone()));
-            lines.push(WorkerLine { name, row: None, holder, here });
+            lines.push(WorkerLine { name, row: None, of_library: None, holder, here });
         }
     }
     // The reports may be stale after a failed read, so judge liveness as of the time they were read.
     let read_at = sample.workers.at().unwrap_or(sample.taken_at);
     lines.sort_by(|a, b| {
         let first = |w: &WorkerLine| {
-            let is_dead = w.row.as_ref().is_some_and(|r| !r.is_alive(read_at));
+            let is_dead = w.row.as_ref().is_some_and(|r| !r.is_alive(read_at))
+                || w.of_library.as_ref().is_some_and(|w| !w.is_alive(read_at));
             let stuck_until = w.holder.as_ref().filter(|_| is_dead).map(|h| h.next_expiry);
             let is_expired = w.holder.as_ref().is_some_and(|h| h.expired > 0);
             (is_dead && w.holder.is_none(), Reverse(stuck_until), !is_expired, !w.here)

@@ -49,11 +49,11 @@ impl Row for TypeLine {
 
 impl Row for Cause {
     const COLUMNS: &'static [Column<Self>] = &[
-        fixed("jobs", 6, true, 0).by(|c| number(c.jobs as f64)),
+        fixed("jobs", 6, true, 0).by(|c| number(c.all_jobs() as f64)),
         growing("cause", 30, 200, 0).by(|c| text(&c.cause)),
         growing("type", 10, 24, 2).by(|c| text(&c.job_type)),
         fixed("since", 8, false, 3).by(|c| time(c.first?)),
-        fixed("last", 13, false, 1).by(|c| time(c.last?)),
+        fixed("last", 13, false, 1).by(|c| time(c.newest()?)),
     ];
 
     fn cells(&self) -> Vec<&str> {

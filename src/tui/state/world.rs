@@ -63,7 +63,7 @@ impl QueueState {
         let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
         let fresh = Facts::new(sample, backlog, &setup.thresholds, setup.fallback_s);
         let age_s = mono.saturating_sub(*arrived).as_secs_f64();
-        Some(Facts { age_s, heard: self.series.heard(mono), ..fresh })
+        Some(Facts { age_s, heard: self.series.heard(mono), trend: self.series.trend(mono), ..fresh })
     }
 
     /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.

@@ -9,7 +9,9 @@ use super::rows::{
 };
 use crate::config::keys::Action;
 use crate::diagnosis::why_job_waits::{explain, history};
-use crate::model::{JobAction, JobDetail, JobFacts, JobState, Percentiles, ScanReason, WorkerRow};
+use crate::model::{
+    JobAction, JobDetail, JobFacts, JobState, LibraryWorker, Percentiles, ScanReason, WorkerRow,
+};
 use crate::text::{age, bytes_count, count, millis, percent};
 use crate::tui::paint::Piece;
 use crate::tui::screens::jobs;
@@ -42,6 +44,8 @@ pub(super) fn worker(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
     }
     if let Some(report) = &line.row {
         rows.extend(report_rows(ui, report, now, cells));
+    } else if let Some(worker) = &line.of_library {
+        rows.extend(library_rows(ui, worker, now, cells));
     } else {
         rows.push(Vec::new());
         let text = "It runs jobs but doesn't report to pgwake.workers: it's another program, or the table is \
@@ -50,6 +54,22 @@ pub(super) fn worker(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
     }
     rows.extend([Vec::new(), key_hints(ui, &[("Enter", "show its leases"), ("Esc", "back")])]);
     rows
+}
+
+fn library_rows(ui: Ui<'_>, w: &LibraryWorker, now: DateTime<Utc>, cells: usize) -> Rows {
+    let heartbeat = format!("{} ago, dead after {}", age(w.silent_s(now)), age(w.dead_after_s));
+    let known = [
+        ("role", w.role.clone()),
+        ("host", w.host.clone()),
+        ("pid", w.pid.map(|pid| pid.to_string())),
+        ("up", w.started_at.map(|at| age((now - at).as_seconds_f64()))),
+        ("heartbeat", Some(heartbeat)),
+        ("queues", w.queues.as_ref().map(|queues| queues.join(", "))),
+    ];
+    known
+        .into_iter()
+        .filter_map(|(name, value)| Some(field(ui, name, field_text(ui, &value?, cells))))
+        .collect()
 }
 
 fn report_rows(ui: Ui<'_>, r: &WorkerRow, now: DateTime<Utc>, cells: usize) -> Rows {

@@ -42,17 +42,19 @@ pub(in crate::tui) fn expiry_bar(
     ]
 }
 
-/// `● alive`, or `✖ 2m ago` with the age of a dead worker's last report. Other libraries' workers don't report.
+/// `● alive`, or `✖ 2m ago` with the age of a dead worker's last report. Some libraries don't record their workers.
 pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
-    let Some(row) = &line.row else {
-        return ui.piece("○ no reports", Role::Dim);
-    };
     let now = ui.app.server_now(ui.now);
-    let silent = ago((now - row.seen_at).as_seconds_f64());
-    if is_old(ui, |s| &s.workers) {
+    let (seen_at, is_alive, is_unread) = match (&line.row, &line.of_library) {
+        (Some(row), _) => (row.seen_at, row.is_alive(now), is_old(ui, |s| &s.workers)),
+        (None, Some(other)) => (other.seen_at, other.is_alive(now), is_old(ui, |s| &s.library_workers)),
+        (None, None) => return ui.piece("○ no reports", Role::Dim),
+    };
+    let silent = ago((now - seen_at).as_seconds_f64());
+    if is_unread {
         return ui.piece(format!("? {silent}"), Role::Dim);
     }
-    if row.is_alive(now) {
+    if is_alive {
         return ui.piece(if line.here { "● alive here" } else { "● alive" }, Role::Ok);
     }
     let holds = line.holder.as_ref().is_some_and(|h| h.held > 0);

@@ -1,0 +1,66 @@
+//! `[limits.QUEUE]` and `[limits.QUEUE.TYPE]` of the configuration file.
+
+use super::reader::{Mistake, Section};
+use super::validate::{switch, time};
+use crate::model::Limits;
+use crate::text::did_you_mean;
+
+const KEYS: [&str; 4] = ["oldest_ready", "longest_run", "on_demand", "rescue_after"];
+
+/// There are no such limits by default, so the example shows some as a comment.
+pub(super) const EXAMPLE: &str = r#"
+# Limits of one queue, by the name that pgwake shows. Below it: those of a type, or of one of a library's queues.
+# [limits.oban]
+# oldest_ready = "5m"      # how long a due job may wait
+# longest_run = "30m"      # how long a job may run; without it, each type is compared with its own past
+# on_demand = true         # workers start only when there's work, so it's no problem that there is none
+# rescue_after = "2h"      # when the library takes a running job for lost, if that's a setting of the library
+#
+# [limits.oban."reports/App.Monthly"]
+# oldest_ready = "1h"
+# longest_run = "90m"
+"#;
+
+pub(super) fn read(section: &Section) -> Result<Vec<Limits>, Mistake> {
+    if let Some(entry) = section.entries.first() {
+        let text = format!("limits.{}: belongs in the table of a queue, such as [limits.jobs]", entry.key);
+        return Err((Some(entry.line), text));
+    }
+    let mut all = Vec::new();
+    for (queue, _, of_queue) in &section.sections {
+        all.push(read_table(queue, None, of_queue)?);
+        for (job_type, _, of_type) in &of_queue.sections {
+            if let Some((rest, line, _)) = of_type.sections.first() {
+                let text =
+                    format!("put a type with a dot in quotes: [limits.{queue}.\"{job_type}.{rest}\"]");
+                return Err((Some(*line), text));
+            }
+            all.push(read_table(queue, Some(job_type), of_type)?);
+        }
+    }
+    Ok(all)
+}
+
+fn read_table(queue: &str, job_type: Option<&String>, section: &Section) -> Result<Limits, Mistake> {
+    let path = job_type.map_or_else(|| format!("limits.{queue}"), |name| format!("limits.{queue}.{name}"));
+    let mut limits = Limits { queue: queue.to_owned(), job_type: job_type.cloned(), ..Limits::default() };
+    for entry in &section.entries {
+        let key = entry.key.as_str();
+        let wrong = |why: String| (Some(entry.line), format!("{path}.{key}: {why}"));
+        let seconds = || time(&entry.value, "1s", "168h").map(|t| Some(t.as_secs_f64())).map_err(wrong);
+        match key {
+            "oldest_ready" => limits.oldest_ready_s = seconds()?,
+            "longest_run" => limits.longest_run_s = seconds()?,
+            "on_demand" => limits.on_demand = Some(switch(&entry.value).map_err(wrong)?),
+            "rescue_after" if job_type.is_some() || queue.contains(':') => {
+                let library = queue.split(':').next().unwrap_or(queue);
+                return Err(wrong(format!(
+                    "is a setting of the whole library; put it in [limits.{library}]"
+                )));
+            }
+            "rescue_after" => limits.rescue_after_s = seconds()?,
+            _ => return Err(wrong(format!("unknown key{}", did_you_mean(key, KEYS)))),
+        }
+    }
+    Ok(limits)
+}

@@ -1,0 +1,118 @@
+//! All or most jobs fail, or those of one type. Occasional failures don't count.
+
+use super::{Facts, Judged, Lasts, finding};
+use crate::diagnosis::series::TREND_SPAN;
+use crate::model::{Attempts, Outcomes};
+use crate::text::{age, count, counted, rate};
+
+finding!("failing", "jobs fail", Warn, Lasts::ConfirmedFact);
+
+/// Fewer failed jobs than this may be a coincidence.
+const JOBS: u64 = 5;
+/// Seconds without a success before failures count. One bad batch fails at once, and the next one succeeds.
+const LASTS_S: f64 = 5.0;
+/// This many failures count however quickly they came.
+const MANY: u64 = 200;
+/// Failures in the last minute from which their share counts.
+const SHARE_FROM: u64 = 10;
+/// Seconds after the last failure at which that share is history.
+const OVER_AFTER_S: f64 = 15.0;
+
+fn judge(facts: Facts<'_>) -> Judged {
+    let reading = &facts.sample.activity.attempts;
+    let found = reading.current().and_then(|attempts| by_table(facts, attempts));
+    let is_on_record = reading.current().is_some_and(|attempts| attempts.has_successes);
+    match found.or_else(|| by_reports(facts).filter(|_| !is_on_record)) {
+        Some(judged) => judged,
+        None if reading.is_current() || facts.sample.flow.failed.is_current() => Judged::good("no"),
+        None => Judged::without(reading, "the table doesn't say how attempts ended"),
+    }
+}
+
+fn by_table(facts: Facts<'_>, attempts: &Attempts) -> Option<Judged> {
+    let failed_types = attempts.types.iter().filter(|of| describe(attempts, &of.outcomes).is_some());
+    let failed_types: Vec<_> = failed_types.collect();
+    let of_all = describe(attempts, &attempts.all);
+    // If one type explains it, name the type. If nothing succeeds, say that.
+    let (whose, outcomes) = match (failed_types.first(), &of_all) {
+        (_, Some(Failures::Every(_))) | (None, Some(_)) => (None, &attempts.all),
+        (Some(first), _) => (Some(first.job_type.as_str()), &first.outcomes),
+        (None, None) => return None,
+    };
+    let only_type =
+        failed_types.first().filter(|_| attempts.types.len() == 1).map(|of| of.job_type.as_str());
+    let text = sentence(attempts, whose.or(only_type), outcomes)?;
+    let others = match failed_types.len() {
+        2.. if whose.is_some() => {
+            format!(" · and {}", counted(failed_types.len() as u64 - 1, "other type"))
+        }
+        _ => String::new(),
+    };
+    let waiting = if facts.oldest() > 0.0 { format!(" · {}", facts.waiting()) } else { String::new() };
+    let figure = whose.filter(|name| !name.is_empty()).unwrap_or("all types");
+    Some(Judged::bad(figure).because(format!("{text}{others}{waiting}")))
+}
+
+/// The finding for one type.
+pub(in crate::diagnosis) fn of_type(facts: Facts<'_>, job_type: &str) -> Option<String> {
+    let attempts = facts.sample.activity.attempts.current()?;
+    sentence(attempts, Some(job_type), &attempts.of_type(job_type)?.outcomes)
+}
+
+enum Failures {
+    /// Since this many seconds.
+    Every(f64),
+    Most,
+    Repeated,
+}
+
+fn describe(attempts: &Attempts, of: &Outcomes) -> Option<Failures> {
+    let lasted = of.streak_s.unwrap_or(0.0);
+    let is_every = of.streak >= JOBS && lasted >= LASTS_S || of.streak >= MANY;
+    let minute = of.last_minute;
+    let is_most = minute.failed >= SHARE_FROM.max(minute.succeeded * 3 / 2)
+        && minute.succeeded > 0
+        && of.last_failure_s.is_some_and(|ago| ago < OVER_AFTER_S);
+    if attempts.has_successes && (is_every || is_most) {
+        return Some(if is_every { Failures::Every(lasted) } else { Failures::Most });
+    }
+    (of.retrying_again >= JOBS && of.retrying_again * 3 >= of.retrying * 2).then_some(Failures::Repeated)
+}
+
+fn sentence(attempts: &Attempts, job_type: Option<&str>, of: &Outcomes) -> Option<String> {
+    let kind = job_type.filter(|name| !name.is_empty()).map_or_else(String::new, |name| format!("{name} "));
+    let error = of.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
+    let retrying = match of.retrying {
+        0 => String::new(),
+        jobs => format!(" · {} to be retried", count(jobs)),
+    };
+    let failed = of.last_minute.failed;
+    Some(match describe(attempts, of)? {
+        Failures::Every(lasted) => {
+            format!(
+                "every {kind}job fails, {} in the last {}{error}{retrying}",
+                count(of.streak),
+                age(lasted)
+            )
+        }
+        Failures::Most => {
+            let all = count(failed + of.last_minute.succeeded);
+            format!("most {kind}jobs fail, {} of the last {all}{error}{retrying}", count(failed))
+        }
+        Failures::Repeated => {
+            format!(
+                "{} {kind}jobs have failed more than once and wait for a retry{error}",
+                count(of.retrying_again)
+            )
+        }
+    })
+}
+
+/// Goes by the counters of pgwake's workers, where finished jobs leave no trace.
+fn by_reports(facts: Facts<'_>) -> Option<Judged> {
+    let rates = Some(facts.trend.longer).filter(|rates| facts.trend.is_long && rates.done == Some(0.0))?;
+    let failed = rates.failed.filter(|failed| failed * TREND_SPAN.as_secs_f64() >= JOBS as f64)?;
+    // A worker that doesn't report might be succeeding.
+    let all_report = facts.sample.holders.current()?.iter().all(|holder| holder.heartbeat.is_some());
+    all_report.then(|| Judged::bad("all types").because(format!("every job fails, {}", rate(failed))))
+}

@@ -1,0 +1,47 @@
+//! Work gets done, but jobs become due faster.
+
+use super::{Facts, Judged, Lasts, finding};
+use crate::model::Attempts;
+use crate::text::rate;
+
+finding!("falling-behind", "falling behind", Warn, Lasts::Fact);
+
+/// The backlog must grow by this share of the jobs that end, and by [`JOBS`] within the span of a rate.
+const SHARE: f64 = 0.1;
+const JOBS: f64 = 5.0;
+/// If no job has started or ended for this many seconds, the problem is another one.
+const MOVES_WITHIN_S: f64 = 6.0;
+
+fn judge(facts: Facts<'_>) -> Judged {
+    let s = facts.sample;
+    if !s.vitals.oldest_ready.is_current() {
+        return Judged::not_applicable("the age of the oldest ready job is unknown");
+    }
+    let late = facts.lateness();
+    let usual = facts.usual_pause().unwrap_or(0.0);
+    if late.seconds.min(facts.oldest_free()) <= facts.patience(late.job_type, Some(usual)) {
+        return Judged::good("no");
+    }
+    let rates = facts.trend.now;
+    let (Some(arrived), Some(done)) =
+        (s.activity.became_due.current().copied().or(rates.arrived), rates.done)
+    else {
+        return Judged::not_applicable("the rates aren't known");
+    };
+    let ended = done + s.table_rates().map_or(0.0, |table| table.failed);
+    let growth = arrived - ended;
+    let moves = done > 0.0 && facts.quiet_s().is_none_or(|quiet| quiet < MOVES_WITHIN_S);
+    let grows = moves
+        && facts.trend.ready_growth.is_none_or(|jobs| jobs >= 0.0)
+        && growth > (SHARE * ended).max(JOBS / Attempts::RATE_SPAN_S);
+    if !grows {
+        return Judged::good("no");
+    }
+    Judged::bad(rate(growth)).because(format!(
+        "{} · {} in · {} done, grows by {}",
+        facts.waiting(),
+        rate(arrived),
+        rate(done),
+        rate(growth)
+    ))
+}

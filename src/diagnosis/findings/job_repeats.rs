@@ -1,0 +1,39 @@
+//! A job is started again and again, and never ends.
+
+use super::{Facts, Judged, Lasts, finding};
+use crate::model::Repeater;
+use crate::text::{count, counted};
+
+finding!("job-repeats", "a job keeps coming back", Warn, Lasts::ConfirmedFact);
+
+fn judge(facts: Facts<'_>) -> Judged {
+    let reading = &facts.sample.activity.repeats;
+    let Some(repeats) = reading.current() else {
+        return Judged::without(reading, "attempts aren't counted");
+    };
+    let is_paused = |job: &Repeater| facts.pauses().iter().any(|pause| pause.covers(&job.job_type));
+    let Some(first) = repeats.worst.iter().find(|job| !is_paused(job)) else { return Judged::good("none") };
+    let others: Vec<&str> =
+        repeats.worst.iter().filter(|job| job.id != first.id).map(|job| job.id.as_str()).collect();
+    let unnamed = repeats.jobs.saturating_sub(repeats.worst.len() as u64);
+    let others = match (others.join(", "), unnamed) {
+        (named, _) if named.is_empty() => String::new(),
+        (named, 0) => format!(" · likewise {named}"),
+        (named, unnamed) => format!(" · likewise {named} and {} more", count(unnamed)),
+    };
+    let kind = if first.job_type.is_empty() { String::new() } else { format!(" ({})", first.job_type) };
+    let error = first.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
+    Judged::bad(counted(repeats.jobs, "job")).because(format!(
+        "job {}{kind} {}{error}{others}",
+        first.id,
+        describe(first.attempts, first.lost_runs)
+    ))
+}
+
+/// `was started 29 times, and comes back again and again`.
+pub(in crate::diagnosis) fn describe(attempts: u64, lost_runs: u64) -> String {
+    if lost_runs >= Repeater::LOST_RUNS.unsigned_abs() {
+        return format!("ended without a result {} times, so it may kill its worker", count(lost_runs));
+    }
+    format!("was started {} times, and comes back again and again", count(attempts))
+}

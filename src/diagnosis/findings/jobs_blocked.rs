@@ -1,0 +1,79 @@
+//! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
+
+use super::{Facts, Judged, Lasts, finding};
+use crate::model::{Blocked, Obstacle};
+use crate::text::{age, count, counted};
+
+finding!("jobs-blocked", "jobs are blocked", Warn, Lasts::ConfirmedFact);
+
+/// Seconds that a library may take to pass a key on.
+const HANDOVER_S: f64 = 5.0;
+
+fn judge(facts: Facts<'_>) -> Judged {
+    let reading = &facts.sample.activity.held_back;
+    let Some(held) = reading.current() else {
+        return Judged::without(reading, "no job waits for another here");
+    };
+    let mut stuck: Vec<&Blocked> = held.blocked.iter().filter(|group| is_stuck(facts, group)).collect();
+    stuck.sort_by_key(|group| std::cmp::Reverse(group.jobs));
+    let Some(first) = stuck.first() else {
+        return Judged::good(format!(
+            "{} blocked",
+            count(held.blocked.iter().map(|group| group.jobs).sum())
+        ));
+    };
+    let jobs = format!("{}{}", if held.more { "≥" } else { "" }, counted(first.jobs, "job"));
+    let others = match stuck.iter().skip(1).map(|group| group.jobs).sum() {
+        0 => String::new(),
+        others => format!(" · {} more behind other keys", count(others)),
+    };
+    let verb = if first.jobs == 1 { "waits" } else { "wait" };
+    Judged::bad(jobs.clone()).because(format!("{jobs} {verb} for {}{others}", describe(facts, &first.by)))
+}
+
+fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
+    let by = &group.by;
+    if is_dead(facts, by) {
+        return group.waited_s >= HANDOVER_S;
+    }
+    if by.job.is_none() && by.held_s.is_none() {
+        return false;
+    }
+    let lease = facts.leases().iter().find(|lease| Some(&lease.id) == by.job.as_ref());
+    let overlong = lease.and_then(|lease| facts.overlong_for_others(&lease.job_type));
+    let held_s = by.held_s.unwrap_or(group.waited_s);
+    group.waited_s >= HANDOVER_S && held_s > overlong.unwrap_or_else(|| unknown_after(facts))
+}
+
+/// How long a job without a past may hold a key. It has longer in a queue whose whole past is unknown.
+fn unknown_after(facts: Facts<'_>) -> f64 {
+    if facts.usual_pause().is_some() { facts.patience(None, None) } else { facts.lateness().limit_s }
+}
+
+pub(in crate::diagnosis) fn is_dead(facts: Facts<'_>, by: &Obstacle) -> bool {
+    by.is_stuck || by.worker.as_ref().is_some_and(|worker| facts.is_gone(worker))
+}
+
+/// `the lock crm, which job 7001 has held for 3h00m; its worker is gone`.
+pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String {
+    let what = &by.what;
+    let holder = match (&by.job, &by.worker) {
+        (Some(job), _) => format!("job {job}"),
+        (None, Some(worker)) => format!("a job of {worker}"),
+        (None, None) if by.is_stuck => return format!("{what}, which no running job holds"),
+        (None, None) => return what.clone(),
+    };
+    let Some(held_s) = by.held_s else {
+        return format!("{what}, which {holder} holds{}", if by.is_stuck { " but won't free" } else { "" });
+    };
+    let is_alive =
+        |name: &String| facts.live_library_workers().is_some_and(|all| all.iter().any(|w| w.name == *name));
+    let worker = match &by.worker {
+        Some(worker) if is_dead(facts, by) => format!("{worker} is dead"),
+        None if by.is_stuck => "its worker is gone".to_owned(),
+        Some(worker) if is_alive(worker) => format!("{worker} is alive"),
+        Some(worker) => format!("whether {worker} lives isn't recorded"),
+        None => "whether its worker lives isn't recorded".to_owned(),
+    };
+    format!("{what}, which {holder} has held for {}; {worker}", age(held_s))
+}

@@ -1,0 +1,47 @@
+//! Jobs are due and none starts, for a reason that pgwake can't see.
+
+use super::{Facts, Judged, Lasts, finding};
+use crate::model::BudgetState;
+use crate::text::age;
+
+finding!("nothing-starts", "no job starts", Warn, Lasts::ConfirmedFact);
+
+/// Why the finding can't be judged where finished jobs leave no trace.
+pub(in crate::diagnosis) const SHORT_LOOK: &str = "a short look can't tell";
+
+fn judge(facts: Facts<'_>) -> Judged {
+    let s = facts.sample;
+    if s.activity.pace.is_none() {
+        return Judged::not_applicable("starts of jobs weren't followed");
+    }
+    if !s.vitals.oldest_ready.is_current() {
+        return Judged::not_applicable("the age of the oldest ready job is unknown");
+    }
+    if is_explained(facts) {
+        return Judged::good("no");
+    }
+    let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
+        return if facts.is_short_look() { Judged::not_applicable(SHORT_LOOK) } else { Judged::good("no") };
+    };
+    let has_beaten = facts
+        .live_library_workers()
+        .into_iter()
+        .flatten()
+        .any(|w| w.silent_s(s.taken_at) < still.seconds / 2.0);
+    let title = has_beaten.then_some("workers are alive, but take no job");
+    Judged { title, ..Judged::bad(age(still.seconds)) }.because(format!(
+        "none has started for {}{} · {} · {}",
+        age(still.seconds),
+        facts.about_usual_pause(),
+        facts.waiting(),
+        facts.about_workers()
+    ))
+}
+
+/// Whether another finding says more: jobs run, or pgwake's workers are gone, throttled or only poll.
+fn is_explained(facts: Facts<'_>) -> bool {
+    let own = facts.workers().unwrap_or_default();
+    let may_claim =
+        own.iter().any(|w| w.budget != BudgetState::Waiting && !w.uses_sql() && w.types.is_empty());
+    facts.at_work().is_some_and(|jobs| jobs > 0) || !(may_claim || facts.reports_no_workers())
+}

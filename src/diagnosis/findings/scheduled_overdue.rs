@@ -1,0 +1,38 @@
+//! Scheduled jobs are past their time, and the process that should make them ready hasn't.
+
+use super::{Facts, Judged, Lasts, finding};
+use crate::text::{age, ago, counted};
+
+finding!("scheduled-overdue", "scheduled jobs are overdue", Warn, Lasts::ConfirmedFact);
+
+fn judge(facts: Facts<'_>) -> Judged {
+    let reading = &facts.sample.activity.overdue;
+    let Some(overdue) = reading.current() else {
+        return Judged::without(reading, "scheduled jobs become ready by themselves");
+    };
+    if !is_late(facts, overdue.longest_s) {
+        return Judged::good("none");
+    }
+    let jobs = format!("{}{}", if overdue.more { "≥" } else { "" }, counted(overdue.jobs, "job"));
+    let late = age(overdue.longest_s);
+    Judged::bad(format!("{jobs}, {late}"))
+        .because(format!("{jobs} up to {late} late · {}", about_mover(facts)))
+}
+
+pub(in crate::diagnosis) fn is_late(facts: Facts<'_>, overdue_s: f64) -> bool {
+    overdue_s > facts.shortest_patience(None) * 1.5
+}
+
+/// `the dispatcher makes such jobs ready, and none is running`.
+pub(in crate::diagnosis) fn about_mover(facts: Facts<'_>) -> String {
+    let Some(mover) = &facts.sample.ways.mover else { return "nothing has made them ready".to_owned() };
+    let at = facts.sample.taken_at;
+    let processes = facts.sample.library_workers.current().filter(|_| mover.role.is_some());
+    let seen = processes.map(|all| all.iter().filter(|w| w.role == mover.role).max_by_key(|w| w.seen_at));
+    let state = match seen {
+        None => String::new(),
+        Some(None) => ", and none is running".to_owned(),
+        Some(Some(last)) => format!(", and was last seen {}", ago(last.silent_s(at))),
+    };
+    format!("{} makes such jobs ready{state}", mover.name)
+}

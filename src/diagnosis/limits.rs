@@ -1,0 +1,134 @@
+//! How long jobs may wait and run: by the user's limits, and by the queue's own past.
+
+use super::facts::Facts;
+use crate::config::Thresholds;
+use crate::model::{Lease, TypeCount};
+
+/// Shares of the limit for the oldest ready job. With the default of 60 s they are 10, 15 and 36 s.
+/// No wait shorter than this is a problem, however quick the queue usually is.
+const SHORTEST_WAIT: f64 = 1.0 / 6.0;
+/// The same for the time that a job runs.
+const SHORTEST_RUN: f64 = 0.25;
+/// Without a past to compare with, workers may poll this rarely.
+const UNKNOWN_WAIT: f64 = 0.6;
+
+/// The usual run time of a type is known after this many runs on record, or [`SEEN_RUNS`] that pgwake saw itself.
+const RECORDED_RUNS: u64 = 5;
+const SEEN_RUNS: u64 = 3;
+/// A job is far too long if it has run this many times as long as any before it.
+const FAR_LONGER: f64 = 5.0;
+
+/// The wait that's closest to its limit, or furthest beyond it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Lateness<'a> {
+    pub seconds: f64,
+    pub limit_s: f64,
+    /// `None` unless types have limits of their own.
+    pub job_type: Option<&'a str>,
+}
+
+impl<'a> Facts<'a> {
+    /// How long a due job of this type may wait, or one of any type.
+    pub(super) fn wait_limit(&self, job_type: Option<&str>) -> f64 {
+        let own = self.sample.ways.limit(job_type, |limits| limits.oldest_ready_s);
+        own.unwrap_or(self.limits.oldest_ready_s)
+    }
+
+    pub(super) fn has_type_limits(&self) -> bool {
+        self.sample.ways.limits.iter().any(|limits| limits.job_type.is_some())
+    }
+
+    pub(super) fn lateness(&self) -> Lateness<'a> {
+        let whole = Lateness { seconds: self.oldest(), limit_s: self.wait_limit(None), job_type: None };
+        if !self.has_type_limits() {
+            return whole;
+        }
+        let of_type = |of: &'a TypeCount| Lateness {
+            seconds: of.edge.unwrap_or(0.0).min(whole.seconds),
+            limit_s: self.wait_limit(Some(&of.job_type)),
+            job_type: Some(&of.job_type),
+        };
+        let share = |late: &Lateness<'_>| late.seconds / late.limit_s;
+        self.ready_types().map(of_type).max_by(|a, b| share(a).total_cmp(&share(b))).unwrap_or(whole)
+    }
+
+    /// The limits of this queue. The age of the oldest ready job passes its limit just when some type is late.
+    pub(crate) fn thresholds(&self) -> Thresholds {
+        let late = self.lateness();
+        let stretch = if late.seconds > 0.0 { self.oldest() / late.seconds } else { 1.0 };
+        Thresholds { oldest_ready_s: late.limit_s * stretch, ..*self.limits }
+    }
+
+    /// The types that have ready jobs and aren't paused.
+    pub(super) fn ready_types(&self) -> impl Iterator<Item = &'a TypeCount> {
+        let (ready, pauses) = (self.backlog.and_then(|backlog| backlog.ready.current()), self.pauses());
+        let types = ready.into_iter().flat_map(|ready| &ready.types);
+        types.filter(move |of| !pauses.iter().any(|pause| pause.covers(&of.job_type)))
+    }
+
+    /// Whether the user has said that workers start only when there's work.
+    pub(super) fn starts_on_demand(&self, job_type: Option<&str>) -> bool {
+        self.sample.ways.limit(job_type, |limits| limits.on_demand) == Some(true)
+    }
+
+    /// How long a due job may wait before that's unusual. `longest` is the longest such wait in the past.
+    pub(super) fn patience(&self, job_type: Option<&str>, longest: Option<f64>) -> f64 {
+        let limit = self.wait_limit(job_type);
+        match longest {
+            _ if self.starts_on_demand(job_type) => limit,
+            Some(longest) => (longest * 2.0 + 2.0).clamp(limit * SHORTEST_WAIT, limit),
+            None => limit * UNKNOWN_WAIT,
+        }
+    }
+
+    /// The shortest wait that can be a problem.
+    pub(super) fn shortest_patience(&self, job_type: Option<&str>) -> f64 {
+        self.patience(job_type, Some(0.0))
+    }
+
+    /// The longest time that a job of this type took lately, and whether enough of them ran to call that usual.
+    fn longest_run(&self, job_type: &str) -> Option<(f64, bool)> {
+        let activity = &self.sample.activity;
+        let recorded = activity.attempts.value().and_then(|attempts| attempts.of_type(job_type));
+        let seen = activity.pace.iter().flat_map(|pace| &pace.runs).find(|runs| runs.job_type == job_type);
+        let is_usual = recorded.is_some_and(|of| of.runs >= RECORDED_RUNS)
+            || seen.is_some_and(|seen| seen.runs >= SEEN_RUNS);
+        let all =
+            recorded.and_then(|of| of.longest_run_s).into_iter().chain(seen.map(|seen| seen.longest_s));
+        Some((all.max_by(f64::total_cmp)?, is_usual))
+    }
+
+    pub(super) fn usual_run(&self, job_type: &str) -> Option<f64> {
+        self.longest_run(job_type).and_then(|(seconds, is_usual)| is_usual.then_some(seconds))
+    }
+
+    pub(super) fn run_limit(&self, job_type: &str) -> Option<f64> {
+        self.sample.ways.limit(Some(job_type), |limits| limits.longest_run_s)
+    }
+
+    /// The shortest run that can be a problem.
+    pub(super) fn shortest_long_run(&self) -> f64 {
+        self.lateness().limit_s * SHORTEST_RUN
+    }
+
+    /// After how many seconds a job of this type takes far too long. `None` without a limit or a past.
+    pub(super) fn overlong_after(&self, job_type: &str) -> Option<f64> {
+        let by_past = || Some((self.usual_run(job_type)? * FAR_LONGER).max(self.shortest_long_run()));
+        self.run_limit(job_type).or_else(by_past)
+    }
+
+    /// The same for a job that keeps others waiting. Then a single earlier run is enough to compare with.
+    pub(super) fn overlong_for_others(&self, job_type: &str) -> Option<f64> {
+        let by_past = || Some((self.longest_run(job_type)?.0 * FAR_LONGER).max(self.shortest_long_run()));
+        self.run_limit(job_type).or_else(by_past)
+    }
+
+    pub(super) fn leases(&self) -> &'a [Lease] {
+        self.sample.leases.current().map_or(&[], Vec::as_slice)
+    }
+
+    /// Seconds since the lease began, if the table says.
+    pub(super) fn held_s(&self, lease: &Lease) -> Option<f64> {
+        Some((self.sample.taken_at - lease.since?).as_seconds_f64())
+    }
+}

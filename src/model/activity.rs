@@ -1,0 +1,252 @@
+//! What a queue's tables say about its last minutes: attempts that ended, and jobs that can't start or keep coming back.
+//!
+//! Times that are called `…_s` are seconds before the moment of the [`Reading`] that holds them.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+use super::Reading;
+
+/// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Activity {
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub attempts: Reading<Attempts>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub held_back: Reading<HeldBack>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub repeats: Reading<Repeats>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub overdue: Reading<Overdue>,
+    /// Jobs per second that became due lately and are still ready. Read only while there's a backlog.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub became_due: Reading<f64>,
+    /// Read only while jobs wait, and only where workers don't report to pgwake.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub sessions: Reading<WorkerSessions>,
+    /// `None` in recordings from before pgwake followed it.
+    pub pace: Option<Pace>,
+}
+
+impl Activity {
+    pub(crate) fn is_unread(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// Attempts that ended lately.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Attempts {
+    /// Whether successes leave a trace. If not, failures are all that's known.
+    pub has_successes: bool,
+    /// Why successes weren't read, if the library records them.
+    pub gap: Option<String>,
+    /// Whether every attempt of that time was read. The newest rows by key miss old jobs that ended just now.
+    pub is_whole: bool,
+    /// How far back the attempts go. `None`: all were read.
+    pub reach_s: Option<f64>,
+    pub all: Outcomes,
+    /// Types with failures come first.
+    pub types: Vec<TypeOutcomes>,
+    pub last_start_s: Option<f64>,
+    /// The longest time for which a job was due and none started. `None` if there are too few attempts to say.
+    pub longest_pause_s: Option<f64>,
+}
+
+/// How the attempts of one type ended, or those of all types.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Outcomes {
+    /// Within [`Attempts::RATE_SPAN_S`].
+    pub just_now: Tally,
+    pub last_minute: Tally,
+    pub last_success_s: Option<f64>,
+    pub last_failure_s: Option<f64>,
+    /// Jobs that failed within [`Attempts::LATELY_S`], and after the last success.
+    pub streak: u64,
+    /// When the first of those failed.
+    pub streak_s: Option<f64>,
+    /// Jobs that wait for a retry.
+    pub retrying: u64,
+    /// Those of them that have failed more than once, and after the last success.
+    pub retrying_again: u64,
+    /// The most common error, on one line.
+    pub error: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tally {
+    pub succeeded: u64,
+    pub failed: u64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TypeOutcomes {
+    pub job_type: String,
+    pub outcomes: Outcomes,
+    /// Attempts whose start and end are known.
+    pub runs: u64,
+    pub longest_run_s: Option<f64>,
+    /// The longest time from due to start.
+    pub longest_wait_s: Option<f64>,
+}
+
+/// Attempts per second by the table's own times.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct TableRates {
+    pub done: f64,
+    pub failed: f64,
+    /// See [`Attempts::is_whole`].
+    pub is_whole: bool,
+}
+
+impl Attempts {
+    /// Rates are averages over this many seconds.
+    pub(crate) const RATE_SPAN_S: f64 = 10.0;
+    /// Failures that are older than this many seconds are history, unless their jobs wait for a retry.
+    pub(crate) const LATELY_S: f64 = 300.0;
+
+    /// `None` if successes leave no trace, or if the rows that were read cover less than a second.
+    pub(crate) fn rates(&self) -> Option<TableRates> {
+        let span = self.reach_s.map_or(Self::RATE_SPAN_S, |reach| reach.min(Self::RATE_SPAN_S));
+        let Tally { succeeded, failed } = self.all.just_now;
+        (self.has_successes && span >= 1.0).then(|| TableRates {
+            done: succeeded as f64 / span,
+            failed: failed as f64 / span,
+            is_whole: self.is_whole,
+        })
+    }
+
+    pub(crate) fn of_type(&self, job_type: &str) -> Option<&TypeOutcomes> {
+        self.types.iter().find(|of| of.job_type == job_type)
+    }
+}
+
+impl Outcomes {
+    pub(crate) fn last_end_s(&self) -> Option<f64> {
+        self.last_success_s.into_iter().chain(self.last_failure_s).min_by(f64::total_cmp)
+    }
+}
+
+/// The first waiting jobs, by what keeps them from starting.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HeldBack {
+    /// The longest wait comes first.
+    pub blocked: Vec<Blocked>,
+    pub unclaimable: Vec<Unclaimable>,
+    /// How long the oldest ready job that could start has been due. `None`: all that were read are held back.
+    pub oldest_free_s: Option<f64>,
+    /// Whether more jobs wait than were read.
+    pub more: bool,
+}
+
+/// Jobs that wait for the same thing.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Blocked {
+    pub jobs: u64,
+    /// Whether the library keeps them among its ready jobs.
+    pub are_ready: bool,
+    pub waited_s: f64,
+    pub by: Obstacle,
+}
+
+/// What a blocked job waits for.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Obstacle {
+    /// Such as `the lock crm`.
+    pub what: String,
+    /// The job that holds it.
+    pub job: Option<String>,
+    pub worker: Option<String>,
+    /// When that job started.
+    pub held_s: Option<f64>,
+    /// Whether the tables prove that no live job will free it.
+    pub is_stuck: bool,
+}
+
+/// Ready jobs that the library's claim passes over, for the same reason.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Unclaimable {
+    pub jobs: u64,
+    pub example: String,
+    pub why: String,
+}
+
+/// Jobs that were started many times and are still there.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Repeats {
+    /// Among the first jobs of each state.
+    pub jobs: u64,
+    /// The few with the most runs.
+    pub worst: Vec<Repeater>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Repeater {
+    pub id: String,
+    pub job_type: String,
+    pub attempts: u64,
+    /// Runs that ended without a result.
+    pub lost_runs: u64,
+    pub error: Option<String>,
+}
+
+impl Repeater {
+    /// A job with this many attempts comes back again and again.
+    pub(crate) const ATTEMPTS: i64 = 10;
+    /// So does a job that lost this many runs. One is normal after a crash or a deployment.
+    pub(crate) const LOST_RUNS: i64 = 2;
+}
+
+/// Scheduled jobs whose time is past, in a library that needs a process to make them ready.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Overdue {
+    pub jobs: u64,
+    pub more: bool,
+    pub longest_s: f64,
+}
+
+/// Sessions of this database that may be workers, by their last statement.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WorkerSessions {
+    /// They used the queue as a worker does, or they listen.
+    pub workers: u64,
+    /// They ran LISTEN on the queue's channel.
+    pub listeners: u64,
+    /// Their last statement is hidden from this role, or says nothing, as COMMIT does.
+    pub unclear: u64,
+}
+
+/// How work moves, by the table's times and by what pgwake has seen since it started.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Pace {
+    /// Since when every start and end of a job would have been noticed. `None`: the table has them all.
+    pub known_since: Option<DateTime<Utc>>,
+    /// When a job last started or ended.
+    pub last_progress: Option<DateTime<Utc>>,
+    /// The longest time for which a job was due and none started, if work moved often enough to say.
+    pub longest_pause_s: Option<f64>,
+    /// Leases that pgwake saw come and go, by type.
+    pub runs: Vec<SeenRuns>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SeenRuns {
+    pub job_type: String,
+    pub runs: u64,
+    pub longest_s: f64,
+    pub last: DateTime<Utc>,
+}

@@ -1,0 +1,164 @@
+//! How a queue works, as its profile and the user's configuration describe it.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Ways {
+    pub library: Option<String>,
+    /// Whether the table is somebody else's, so that workers may never report to pgwake.
+    pub is_foreign: bool,
+    /// Whether each new job that is due sends a wake-up.
+    pub always_wakes: bool,
+    pub rescue: Option<Rescue>,
+    pub mover: Option<Mover>,
+    /// The limits that the user has set for this queue and its types.
+    pub limits: Vec<Limits>,
+}
+
+impl Ways {
+    pub(crate) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The first value that's set for this type, its named queue or the whole queue.
+    pub(crate) fn limit<T>(&self, job_type: Option<&str>, of: fn(&Limits) -> Option<T>) -> Option<T> {
+        let fitting = self.limits.iter().filter(|limits| limits.covers(job_type) && of(limits).is_some());
+        let narrowness = |limits: &&Limits| {
+            let name = limits.job_type.as_deref();
+            let is_type = name.zip(job_type).is_some_and(|(name, job_type)| job_type.ends_with(name));
+            (is_type, name.map(str::len), limits.queue.len())
+        };
+        fitting.max_by_key(narrowness).and_then(of)
+    }
+}
+
+/// Who frees an expired lease: `[rescue]` in a profile.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Rescue {
+    pub by: Rescuer,
+    /// The process that does the maintenance.
+    pub name: Option<String>,
+    /// Seconds until a lease counts as expired, if the table doesn't say. It's `{rescue_after}` in the profile's SQL.
+    pub after: Option<u64>,
+    /// Whether the lease follows a heartbeat, so that an expired one proves that its worker has stopped.
+    #[serde(default)]
+    pub heartbeat: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Rescuer {
+    /// The next claim of any worker.
+    Claim,
+    Maintenance,
+    Nobody,
+}
+
+/// The process that makes scheduled jobs ready.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Mover {
+    pub name: String,
+    /// Its role among the library's workers.
+    pub role: Option<String>,
+}
+
+/// One table of `[limits]` in the configuration file.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Limits {
+    pub queue: String,
+    /// A type, a library's named queue, or `queue/type`. `None`: the whole queue.
+    pub job_type: Option<String>,
+    pub oldest_ready_s: Option<f64>,
+    pub longest_run_s: Option<f64>,
+    pub rescue_after_s: Option<f64>,
+    /// Workers start only when there's work, so it's normal that there is none.
+    pub on_demand: Option<bool>,
+}
+
+impl Limits {
+    /// Limits for `river` also apply to `river:shop`.
+    pub(crate) fn is_for_queue(&self, name: &str) -> bool {
+        name.strip_prefix(&self.queue).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
+    }
+
+    fn covers(&self, job_type: Option<&str>) -> bool {
+        let Some(name) = &self.job_type else { return true };
+        job_type.is_some_and(|job_type| {
+            job_type == name
+                || job_type.split_once('/').is_some_and(|(queue, kind)| name == queue || name == kind)
+        })
+    }
+}
+
+/// A process in a library's own table of heartbeats.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LibraryWorker {
+    pub name: String,
+    pub host: Option<String>,
+    pub pid: Option<i64>,
+    pub started_at: Option<DateTime<Utc>>,
+    pub seen_at: DateTime<Utc>,
+    /// Seconds without a heartbeat after which the library takes it for dead.
+    pub dead_after_s: f64,
+    /// The queues that it serves. A name may end with `*`. `None`: all, or unknown.
+    pub queues: Option<Vec<String>>,
+    /// What it does instead of running jobs, such as `dispatcher`.
+    pub role: Option<String>,
+}
+
+impl LibraryWorker {
+    pub(crate) fn silent_s(&self, server_now: DateTime<Utc>) -> f64 {
+        (server_now - self.seen_at).as_seconds_f64()
+    }
+
+    pub(crate) fn is_alive(&self, server_now: DateTime<Utc>) -> bool {
+        self.silent_s(server_now) <= self.dead_after_s
+    }
+
+    /// `job_type` is `queue/type`, or the name of a queue or type alone.
+    pub(crate) fn serves(&self, job_type: &str) -> bool {
+        let fits = |name: &String| match name.strip_suffix('*') {
+            Some(start) => job_type.starts_with(start),
+            None => {
+                job_type.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+            }
+        };
+        self.queues.as_ref().is_none_or(|queues| queues.iter().any(fits))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_narrowest_limit_counts() {
+        let limits = |job_type: Option<&str>, seconds| Limits {
+            job_type: job_type.map(str::to_owned),
+            oldest_ready_s: Some(seconds),
+            ..Limits::default()
+        };
+        let all = [(Some("Pdf"), 3.0), (Some("reports"), 2.0), (None, 1.0)];
+        let ways = Ways { limits: all.map(|(name, s)| limits(name, s)).into(), ..Ways::default() };
+        let of = |job_type| ways.limit(job_type, |limits| limits.oldest_ready_s);
+        assert_eq!(of(Some("reports/Pdf")), Some(3.0));
+        assert_eq!(of(Some("reports/Csv")), Some(2.0));
+        assert_eq!(of(Some("mail/Welcome")), Some(1.0));
+        assert_eq!(of(None), Some(1.0));
+    }
+
+    #[test]
+    fn a_worker_serves_the_queues_that_it_names() {
+        let queues = Some(vec!["mail".to_owned(), "bulk_*".to_owned()]);
+        let worker = LibraryWorker { queues, ..LibraryWorker::default() };
+        let served =
+            ["mail", "mail/Welcome", "bulk_eu/Import", "mailers/Welcome"].map(|t| worker.serves(t));
+        assert_eq!(served, [true, true, true, false]);
+    }
+}

@@ -1,0 +1,46 @@
+//! The optional sections in which a library's profile says where the evidence about its work is.
+
+use serde::{Deserialize, Serialize};
+
+/// Attempts that ended lately.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct HistorySql {
+    pub only_if: Option<String>,
+    /// Selects the newest `$1` entries: job, queue, type, outcome (`succeeded`, `failed`, or null for another kind of
+    /// entry), end, due time, start, attempts and error.
+    pub select: String,
+    /// Whether a setting can make the library delete finished jobs, so that no success on record proves nothing.
+    #[serde(default)]
+    pub may_delete: bool,
+    /// Whether it also has the failed attempts of jobs that wait for a retry.
+    #[serde(default)]
+    pub has_retries: bool,
+}
+
+/// The library's table of heartbeats.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct WorkersSql {
+    pub only_if: Option<String>,
+    /// Selects the fields of [`LibraryWorker`](crate::model::LibraryWorker), in their order.
+    pub select: String,
+}
+
+/// What waiting jobs wait for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct BlockedSql {
+    pub only_if: Option<String>,
+    /// An expression over `t` that is the same for jobs that would wait for the same thing.
+    pub key: String,
+    /// Selects the fields of [`Obstacle`](crate::model::Obstacle) for `k.key`, or no row if nothing is in the way.
+    pub holder: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct SessionsSql {
+    /// A regular expression for the statements that only a worker runs.
+    pub worker: String,
+}

@@ -1,0 +1,235 @@
+//! Adds to each sample what the tables say about the last minutes. These reads follow the fast pass at their own, slower
+//! pace, so that a command that looks once judges the same evidence as an open dashboard.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use chrono::{DateTime, Utc};
+use futures_util::future::join_all;
+use tokio::join;
+
+use super::pace::PaceWatch;
+use super::{server_figures, standby};
+use crate::config::Sampling;
+use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{ActivityPlan, Queue};
+
+/// How often the activity is read, unless that would use more than 1/[`SHARE`] of the server's time.
+const EVERY: Duration = Duration::from_secs(3);
+const SHARE: u32 = 300;
+const AT_LEAST_EVERY: Duration = Duration::from_secs(60);
+/// A table that has grown may need another statement.
+const PLAN_EVERY: Duration = Duration::from_secs(300);
+/// Seconds after which a ready job counts as waiting.
+const WAITS: f64 = 1.0;
+/// Seconds that the oldest job waits before the growth of the backlog is measured. The burst that began the backlog
+/// must be outside the span of that rate.
+const BACKLOG: f64 = Attempts::RATE_SPAN_S + 0.5;
+
+#[derive(Default)]
+struct Watch {
+    plan: Option<(ActivityPlan, Instant)>,
+    read_again_at: Option<Instant>,
+    /// The server's time for the last read of the whole batch.
+    took_ms: f64,
+    last: Activity,
+    pace: PaceWatch,
+}
+
+/// What all queues of a batch share.
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub session: &'a Session,
+    pub sampling: &'a Sampling,
+    pub limits: &'a [Limits],
+    pub is_standby: bool,
+    /// With hundreds of queues, those in which nothing waits or runs are left out.
+    pub is_one_of_many: bool,
+}
+
+#[derive(Default)]
+pub(super) struct ActivityWatch(HashMap<String, Watch>);
+
+impl ActivityWatch {
+    pub(super) fn forget(&mut self, queue: &str) {
+        self.0.remove(queue);
+    }
+
+    /// The queues were opened again, so their statements may be others.
+    pub(super) fn forget_plans(&mut self) {
+        self.0.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
+    }
+
+    pub(super) async fn complete(
+        &mut self,
+        context: Context<'_>,
+        queues: &[Queue],
+        samples: &mut [Sample],
+    ) {
+        let mut watches: Vec<Watch> =
+            queues.iter().map(|queue| self.0.remove(queue.name()).unwrap_or_default()).collect();
+        let now = Instant::now();
+        let is_due = |watch: &Watch, sample: &Sample| {
+            watch.read_again_at.is_none_or(|at| at <= now) && !(context.is_one_of_many && is_calm(sample))
+        };
+        let due: Vec<bool> =
+            watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
+        let each = watches.iter_mut().zip(queues).zip(samples.iter_mut()).zip(&due);
+        let reads = join_all(each.map(|(((watch, queue), sample), is_due)| {
+            Box::pin(watch.complete(context, queue, sample, *is_due))
+        }));
+        if due.contains(&true) {
+            let (_, took_ms) =
+                server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
+            for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
+                // One slow read may have planned its statements, or waited for a busy processor.
+                let usual_ms = std::mem::replace(&mut watch.took_ms, took_ms).min(took_ms);
+                let usual_ms = if context.is_one_of_many { took_ms } else { usual_ms };
+                let pause = Duration::from_secs_f64(usual_ms / 1e3) * SHARE;
+                watch.read_again_at = Some(now + pause.clamp(EVERY, AT_LEAST_EVERY));
+            }
+        } else {
+            reads.await;
+        }
+        self.0.extend(queues.iter().map(|queue| queue.name().to_owned()).zip(watches));
+    }
+}
+
+impl Watch {
+    async fn complete(&mut self, context: Context<'_>, queue: &Queue, sample: &mut Sample, is_due: bool) {
+        sample.ways = queue.ways();
+        sample.ways.limits =
+            context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
+        let at = sample.taken_at;
+        let read = async {
+            if is_due {
+                self.last = self.read(context, queue, sample).await;
+            } else if context.is_one_of_many && is_calm(sample) {
+                self.last = Activity::default();
+            }
+        };
+        let ((), workers) = join!(read, queue.library_workers(context.session));
+        sample.library_workers = optional(workers, at);
+        sample.activity = self.last.clone();
+        sample.activity.pace = Some(self.pace.update(sample));
+        use_table_rates(sample);
+        count_blocked(sample);
+    }
+
+    async fn read(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
+        let Context { session, sampling, .. } = context;
+        let (at, counts) = (sample.taken_at, &sample.counts);
+        let plan = match why_not_now(sample) {
+            Some(why) => Err(why),
+            None => self.plan(session, queue).await.map_err(|e| e.trouble()),
+        };
+        let plan = match plan {
+            Ok(plan) => plan,
+            Err(why) => return Activity { attempts: Reading::unknown(why), ..Activity::default() },
+        };
+        let may_have = |count: &Reading<u64>| count.current() != Some(&0);
+        let has_ready = may_have(&counts.ready);
+        let has_blocked = counts.blocked.as_ref().is_some_and(may_have);
+        let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
+        let oldest = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
+        let needs_sessions = sample.ways.is_foreign && (oldest >= WAITS || may_have(&counts.running));
+        let (attempts, held_back, repeats, overdue, became_due, sessions) = join!(
+            queue.attempts(session, &plan, oldest >= WAITS),
+            only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
+            only_if(has_jobs, queue.repeats(session)),
+            only_if(may_have(&counts.scheduled), queue.overdue(session, &plan)),
+            async {
+                if oldest >= BACKLOG { queue.became_due(session, sampling.cap).await } else { Ok(None) }
+            },
+            async {
+                if needs_sessions { queue.worker_sessions(session).await.map(Some) } else { Ok(None) }
+            },
+        );
+        if attempts.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
+            self.plan = None;
+        }
+        Activity {
+            attempts: optional(attempts, at),
+            held_back: optional(held_back, at),
+            repeats: optional(repeats, at),
+            overdue: optional(overdue, at),
+            became_due: optional(became_due, at),
+            sessions: match context.is_standby {
+                true => Reading::unknown(standby::only_primary_knows()),
+                false => optional(sessions, at),
+            },
+            pace: None,
+        }
+    }
+
+    async fn plan(&mut self, session: &Session, queue: &Queue) -> Result<ActivityPlan, Error> {
+        if let Some((plan, _)) = self.plan.as_ref().filter(|(_, made)| made.elapsed() < PLAN_EVERY) {
+            return Ok(plan.clone());
+        }
+        let plan = Box::pin(queue.plan_activity(session)).await?;
+        self.plan = Some((plan.clone(), Instant::now()));
+        Ok(plan)
+    }
+}
+
+/// Skips a read whose answer is known to be empty.
+async fn only_if<T: Default>(
+    is_needed: bool,
+    read: impl Future<Output = Result<Option<T>, Error>>,
+) -> Result<Option<T>, Error> {
+    if is_needed { read.await } else { Ok(Some(T::default())) }
+}
+
+/// A part that the queue doesn't have stays unread.
+fn optional<T>(answer: Result<Option<T>, Error>, at: DateTime<Utc>) -> Reading<T> {
+    match answer {
+        Ok(Some(value)) => Reading::exact(value, at),
+        Ok(None) => Reading::default(),
+        Err(e) if e.trouble() == Trouble::Missing => Reading::unknown(Trouble::NotApplicable(
+            "this version of the library doesn't record it".to_owned(),
+        )),
+        Err(e) => Reading::unknown(e.trouble()),
+    }
+}
+
+/// Whether no job has failed, runs, is scheduled or has waited.
+fn is_calm(sample: &Sample) -> bool {
+    let counts = &sample.counts;
+    let mut others =
+        [&counts.scheduled, &counts.running, &counts.failed].into_iter().chain(&counts.blocked);
+    let oldest = sample.vitals.oldest_ready.current().copied().flatten();
+    others.all(|count| count.current().is_none_or(|jobs| *jobs == 0)) && oldest.is_none_or(|s| s < 10.0)
+}
+
+/// More statements on a table that's locked, missing or slow would only wait, too.
+fn why_not_now(sample: &Sample) -> Option<Trouble> {
+    if sample.evidence.old_snapshot.current().is_some_and(Option::is_some) {
+        return Some(Trouble::NotApplicable("not read while dead rows slow down reading".to_owned()));
+    }
+    sample.counts.ready.trouble().filter(|why| !matches!(why, Trouble::NotApplicable(_))).cloned()
+}
+
+/// Differences between counts take a failed job that's deleted for a finished one, and need two samples.
+fn use_table_rates(sample: &mut Sample) {
+    let (Some(rates), at) = (sample.table_rates(), sample.taken_at) else { return };
+    let is_foreign = sample.ways.is_foreign;
+    for (counted, of_table) in
+        [(&mut sample.flow.done, rates.done), (&mut sample.flow.failed, rates.failed)]
+    {
+        if rates.is_whole || counted.current().is_none_or(|counted| is_foreign && *counted < of_table) {
+            *counted = Reading::estimate(of_table, at);
+        }
+    }
+}
+
+/// Counts the ready jobs that wait for another job as blocked, in a library that has no state for them.
+fn count_blocked(sample: &mut Sample) {
+    let Some(held) = sample.activity.held_back.current() else { return };
+    let jobs: u64 = held.blocked.iter().filter(|group| group.are_ready).map(|group| group.jobs).sum();
+    if jobs > 0 {
+        let jobs = jobs + sample.counts.blocked.as_ref().and_then(Reading::current).unwrap_or(&0);
+        let count = if held.more { Reading::at_least } else { Reading::exact };
+        sample.counts.blocked = Some(count(jobs, sample.taken_at));
+    }
+}

@@ -1,0 +1,212 @@
+//! Follows how work moves from sample to sample. It's all that's known where a library deletes finished jobs.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::model::{Pace, Quality, Reading, Sample, SeenRuns};
+
+/// Pauses and runs are forgotten after this time.
+const MEMORY: TimeDelta = TimeDelta::minutes(30);
+/// The usual pause is known once work has moved in this many samples.
+const MOVES: u64 = 5;
+/// Workers that drain a backlog take a job within this many seconds.
+const NO_BACKLOG_S: f64 = 3.0;
+const MAX_TYPES: usize = 200;
+/// Tolerance for two measurements of one job's age, in seconds.
+const SAME: f64 = 0.2;
+
+/// The parts of a sample that the next one is compared with.
+struct Moment {
+    at: DateTime<Utc>,
+    oldest_s: Option<f64>,
+    /// Jobs in all states but done, if all counts are exact.
+    left: Option<u64>,
+    /// Type and start of each lease, by id and token.
+    leases: HashMap<(String, String), (String, DateTime<Utc>)>,
+}
+
+impl Moment {
+    fn of(sample: &Sample, before: Option<&Self>) -> Self {
+        let c = &sample.counts;
+        let exact =
+            |count: &Reading<u64>| count.current().copied().filter(|_| count.quality() == Quality::Exact);
+        let counts = [&c.ready, &c.scheduled, &c.running, &c.failed].into_iter();
+        let leases = sample.leases.current().into_iter().flatten().map(|lease| {
+            let key = (lease.id.clone(), lease.token.clone());
+            let first_seen = before.and_then(|before| before.leases.get(&key)).map(|(_, since)| *since);
+            (key, (lease.job_type.clone(), lease.since.or(first_seen).unwrap_or(sample.taken_at)))
+        });
+        Self {
+            at: sample.taken_at,
+            oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
+            left: counts.chain(c.optional().map(|(_, count)| count)).map(exact).sum(),
+            leases: leases.collect(),
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct PaceWatch {
+    before: Option<Moment>,
+    since: DateTime<Utc>,
+    last_progress: Option<DateTime<Utc>>,
+    moves: u64,
+    /// Arrivals that the counts don't show, and that haven't counted as progress yet.
+    unconfirmed: i64,
+    /// Pauses that no later one has exceeded, so the first is the longest.
+    pauses: VecDeque<(DateTime<Utc>, f64)>,
+    runs: BTreeMap<String, SeenRuns>,
+}
+
+impl PaceWatch {
+    /// Call it before the table's rates replace the counted ones.
+    pub(super) fn update(&mut self, sample: &Sample) -> Pace {
+        let now = Moment::of(sample, self.before.as_ref());
+        let longest_gap = sample.cost.interval_ms as f64 / 1e3 * 3.0 + 30.0;
+        let is_read = sample.vitals.oldest_ready.is_current();
+        let before = self.before.take().filter(|before| {
+            is_read && (0.0..=longest_gap).contains(&(now.at - before.at).as_seconds_f64())
+        });
+        match before {
+            Some(before) => self.compare(&before, &now, sample),
+            // Anything may have happened while the table couldn't be read.
+            None => (self.since, self.last_progress) = (now.at, None),
+        }
+        self.pauses.retain(|(at, _)| now.at - *at < MEMORY);
+        self.runs.retain(|_, runs| now.at - runs.last < MEMORY);
+        self.before = is_read.then_some(now);
+        self.with_table(sample)
+    }
+
+    fn compare(&mut self, before: &Moment, now: &Moment, sample: &Sample) {
+        let seconds = (now.at - before.at).as_seconds_f64();
+        let head_moved =
+            before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + seconds - SAME));
+        let any_ended = self.has_any_left(before, now, sample);
+        let any_started = now.leases.keys().any(|lease| !before.leases.contains_key(lease));
+        if sample.leases.is_current() {
+            let ended = before.leases.iter().filter(|(lease, _)| !now.leases.contains_key(lease));
+            ended.for_each(|(_, (job_type, since))| self.add_run(job_type, before.at - *since, now.at));
+        }
+        if !(head_moved || any_ended || any_started) {
+            return;
+        }
+        let quiet = (before.at - self.last_progress.unwrap_or(self.since)).as_seconds_f64();
+        // A pause that began before pgwake looked may be as long as the oldest job's wait.
+        let began_earlier = self.last_progress.is_none() && quiet >= NO_BACKLOG_S;
+        let pause =
+            before.oldest_s.map_or(0.0, |oldest| if began_earlier { oldest } else { oldest.min(quiet) });
+        let pause = if head_moved || any_started { pause.ceil() } else { 0.0 };
+        self.pauses.retain(|(_, earlier)| *earlier > pause);
+        self.pauses.push_back((now.at, pause));
+        self.last_progress = Some(now.at);
+        self.moves += 1;
+    }
+
+    /// Whether more jobs have arrived than the counts have grown by. An insert that isn't committed yet looks the same,
+    /// so while jobs wait, the next sample has to confirm it.
+    fn has_any_left(&mut self, before: &Moment, now: &Moment, sample: &Sample) -> bool {
+        let seconds = (now.at - before.at).as_seconds_f64();
+        let arrived = sample.flow.arrived.current().map(|rate| (rate * seconds).round() as i64);
+        let Some((arrived, (was, is))) = arrived.zip(before.left.zip(now.left)) else {
+            self.unconfirmed = 0;
+            return false;
+        };
+        let earlier = self.unconfirmed;
+        self.unconfirmed += arrived + was as i64 - is as i64;
+        let confirmed =
+            if now.oldest_s.is_none() { self.unconfirmed } else { self.unconfirmed.min(earlier) };
+        // Jobs that come back from done would hide all progress for a long time.
+        self.unconfirmed = (self.unconfirmed - confirmed.max(0)).max(-arrived.max(1) * 10);
+        let is_on_record =
+            sample.activity.attempts.current().is_some_and(|all| all.has_successes && all.is_whole);
+        confirmed > 0 && !is_on_record
+    }
+
+    fn add_run(&mut self, job_type: &str, lasted: TimeDelta, now: DateTime<Utc>) {
+        if self.runs.len() >= MAX_TYPES && !self.runs.contains_key(job_type) {
+            return;
+        }
+        let new = || SeenRuns { job_type: job_type.to_owned(), ..SeenRuns::default() };
+        let seen = self.runs.entry(job_type.to_owned()).or_insert_with(new);
+        seen.runs += 1;
+        seen.longest_s = seen.longest_s.max(lasted.as_seconds_f64().ceil());
+        seen.last = now;
+    }
+
+    /// Adds what the table itself says.
+    fn with_table(&self, sample: &Sample) -> Pace {
+        let reading = &sample.activity.attempts;
+        let attempts = reading.current();
+        let ago = |seconds: f64| {
+            reading.at()?.checked_sub_signed(TimeDelta::try_milliseconds((seconds * 1e3) as i64)?)
+        };
+        let ends = attempts.into_iter().flat_map(|attempts| attempts.all.last_end_s()).filter_map(ago);
+        let starts = sample.leases.current().into_iter().flatten().filter_map(|lease| lease.since);
+        let on_record = attempts.filter(|attempts| attempts.has_successes);
+        let pause = self.pauses.front().map(|(_, longest)| *longest);
+        let pause = pause.filter(|longest| self.moves >= MOVES || *longest >= MOVES as f64);
+        let pauses = pause.into_iter().chain(on_record.and_then(|attempts| attempts.longest_pause_s));
+        Pace {
+            known_since: on_record.is_none().then_some(self.since),
+            last_progress: ends
+                .chain(starts)
+                .chain(self.last_progress)
+                .filter(|at| *at <= sample.taken_at + MEMORY)
+                .max(),
+            longest_pause_s: pauses.max_by(f64::total_cmp),
+            runs: self.runs.values().cloned().collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Follows a queue in which a job arrives each second, and a worker empties it every `poll` seconds until `stops`.
+    fn follow(poll: i64, stops: i64, seconds: i64) -> Pace {
+        let (mut watch, mut pace, mut waiting) = (PaceWatch::default(), Pace::default(), 0);
+        for second in 0..=seconds {
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            waiting = if second % poll == 0 && second <= stops { 0 } else { waiting + 1 };
+            let mut sample = Sample::empty("jobs", at);
+            let c = &mut sample.counts;
+            [&mut c.scheduled, &mut c.running, &mut c.failed]
+                .into_iter()
+                .for_each(|n| *n = Reading::exact(0, at));
+            c.ready = Reading::exact(waiting, at);
+            sample.flow.arrived = Reading::estimate(1.0, at);
+            sample.vitals.oldest_ready = Reading::exact((waiting > 0).then_some(waiting as f64), at);
+            pace = watch.update(&sample);
+        }
+        pace
+    }
+
+    #[test]
+    fn the_longest_pause_is_the_time_between_polls() {
+        assert_eq!(follow(1, 99, 20).longest_pause_s, Some(0.0));
+        assert_eq!(follow(30, 99, 29).longest_pause_s, None, "no poll was seen yet");
+        assert_eq!(follow(30, 99, 40).longest_pause_s, Some(29.0));
+    }
+
+    #[test]
+    fn a_backlog_that_was_there_at_the_start_is_no_pause() {
+        let mut watch = PaceWatch::default();
+        let paces = (0..8).map(|second| {
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            let mut sample = Sample::empty("jobs", at);
+            sample.vitals.oldest_ready = Reading::exact(Some(40.0), at);
+            watch.update(&sample)
+        });
+        assert_eq!(paces.collect::<Vec<_>>()[7].longest_pause_s, Some(0.0));
+    }
+
+    #[test]
+    fn a_growing_backlog_is_no_progress() {
+        let pace = follow(1, 10, 30);
+        assert_eq!(pace.last_progress, Some(DateTime::UNIX_EPOCH + TimeDelta::seconds(10)));
+        assert_eq!(pace.longest_pause_s, Some(0.0), "a pause counts once it has ended");
+    }
+}
