@@ -1,38 +1,11 @@
 //! Pauses that were made in a library, and what a resume says after a long pause.
 
-use serde_json::Value;
-use tokio_postgres::Client;
-
-use crate::program::{self, Ran};
+use crate::library_scene::Scene;
+use crate::program;
 use crate::support::library::fixture;
 use crate::support::queue::{ask, migrated, run as sql};
-use crate::support::{Db, database};
-
-/// A database with a library's tables.
-struct Scene {
-    db: Db,
-    client: Client,
-}
 
 impl Scene {
-    async fn new(tables: &str, more: &str) -> Self {
-        let db = database().await;
-        let client = db.connect().await;
-        sql(&client, tables).await;
-        sql(&client, more).await;
-        Self { db, client }
-    }
-
-    fn run(&self, args: &[&str]) -> Ran {
-        program::run(&[args, &["-d", self.db.conninfo()]].concat(), &[], "")
-    }
-
-    fn status(&self) -> Value {
-        let ran = self.run(&["status", "--json"]);
-        let all: Value = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {ran:?}"));
-        all["queues"][0].clone()
-    }
-
     /// Asserts the number of ready jobs, and the names of the pauses.
     #[track_caller]
     fn assert_ready(&self, jobs: u64, paused: &[&str]) {

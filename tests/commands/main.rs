@@ -20,6 +20,8 @@ mod doctor_queues;
 mod failures;
 mod job;
 mod library_pauses;
+mod library_scene;
+mod library_verdicts;
 mod pauses;
 mod profile;
 mod roles;

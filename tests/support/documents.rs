@@ -108,7 +108,8 @@ pub fn libraries() -> String {
             out.push_str(&format!("* {warning}\n"));
         }
         for (state, why) in &l.unknown {
-            out.push_str(&format!("* pgwake doesn't show {} jobs: {why}.\n", state.word()));
+            let always = if l.sources(*state).is_empty() { "" } else { " always" };
+            out.push_str(&format!("* pgwake doesn't{always} show {} jobs: {why}.\n", state.word()));
         }
         for limit in &l.limits {
             out.push_str(&format!("* {limit}\n"));
@@ -200,7 +201,7 @@ fn lease_end(l: &Library) -> &'static str {
         "with its session"
     } else if until.contains("select") || until.contains("heartbeat") {
         "when heartbeats stop"
-    } else if until.contains("interval") {
+    } else if until.contains("interval") || until.contains("{rescue_after}") {
         "after a fixed time"
     } else {
         "at a time in the row"

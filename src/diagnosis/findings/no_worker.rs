@@ -25,6 +25,10 @@ fn judge(facts: Facts<'_>) -> Judged {
             _ => Judged::good("nothing due"),
         };
     }
+    let held = s.activity.held_back.current().filter(|held| !held.more);
+    if held.is_some_and(|held| held.unclaimable.iter().map(|group| group.jobs).sum::<u64>() >= due) {
+        return Judged::good("nothing due that a worker could claim");
+    }
     let late = facts.lateness();
     if facts.starts_on_demand(late.job_type) && late.seconds <= late.limit_s {
         return Judged::good("workers start on demand");

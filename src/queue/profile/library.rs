@@ -88,6 +88,7 @@ pub struct Library {
     /// The channel of that notification, also an SQL expression over `g`; by default the queue's channel.
     pub wake_on: Option<String>,
     /// States that the table doesn't record, each with the reason. Their counts are unknown, not zero.
+    /// For a state whose sources all have an `only_if`, this applies where none of them fits.
     #[serde(default)]
     pub unknown: BTreeMap<JobState, String>,
     /// The index to suggest when a figure lacks one: `ready = "create index …"`. See [`Library::index_for`].
@@ -281,7 +282,9 @@ impl Library {
         JobState::ALL.into_iter().find_map(|state| {
             let (word, is_needed) = (state.word(), matches!(state, JobState::Ready | JobState::Running));
             match (self.sources(state).is_empty(), self.unknown.contains_key(&state)) {
-                (false, true) => Some(format!("unknown.{word}: remove it, because states.{word} is set")),
+                (false, true) if self.sources(state).iter().any(|source| source.only_if.is_none()) => {
+                    Some(format!("unknown.{word}: remove it, because states.{word} is set"))
+                }
                 (true, false) if is_needed => {
                     Some(format!("states.{word}: missing; add it, or say why under unknown.{word}"))
                 }

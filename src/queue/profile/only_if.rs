@@ -33,6 +33,7 @@ impl Library {
         for sources in self.states.values_mut().chain(self.mover.iter_mut().map(|mover| &mut mover.rows)) {
             sources.retain(|source| fits(&source.only_if));
         }
+        self.unknown.retain(|state, _| self.states.get(state).is_none_or(Vec::is_empty));
         self.history.retain(|history| fits(&history.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));

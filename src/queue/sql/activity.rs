@@ -148,6 +148,9 @@ impl LibraryBuilder<'_> {
             let lost =
                 job.lost_runs.as_ref().filter(|_| state == JobState::Running).or(job.expiries.as_ref());
             let (id, kind, lost) = (self.id(), self.kind(), Self::whole(lost));
+            // A job that is put off may also keep an older error.
+            let has_failed = job.has_failed.as_ref().filter(|_| state != JobState::Running);
+            let has_error = has_failed.map_or_else(|| has_error.clone(), |sql| format!(" and ({sql})"));
             let of = |rows: String| {
                 format!(
                     "(select {id}, {kind}, {attempts}, {lost}, {}\n   \
