@@ -108,6 +108,8 @@ pub(crate) async fn set_limits(session: &Session, statement: u128, lock: u128) -
             ("lock_timeout", &lock.to_string()),
             ("enable_bitmapscan", "off"),
             ("enable_seqscan", "off"),
+            // A sequential scan of a tiny table then looks expensive enough to start parallel workers.
+            ("max_parallel_workers_per_gather", "0"),
         ])
         .await
 }
