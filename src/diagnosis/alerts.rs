@@ -101,6 +101,8 @@ pub struct Change {
     /// Time of the sample, by the server's clock.
     pub at: DateTime<Utc>,
     pub figure: String,
+    /// The finding's title, or a weaker one that fits the evidence.
+    pub title: &'static str,
 }
 
 impl QueueAlerts {
@@ -116,7 +118,13 @@ impl QueueAlerts {
             let judged = alert.judge(facts);
             let (fires, ends) = (alert.fires_after_s(facts), alert.ends_after_s(facts));
             if let Some(fired) = state.step(&judged.verdict, at, dt, fires, ends) {
-                changes.push(Change { alert, fired, at, figure: judged.figure });
+                changes.push(Change {
+                    alert,
+                    fired,
+                    at,
+                    title: alert.title_for(&judged),
+                    figure: judged.figure,
+                });
             }
         }
         changes
@@ -129,7 +137,7 @@ impl QueueAlerts {
         let judged = alert.judge(facts);
         let at = facts.sample.taken_at + TimeDelta::milliseconds((facts.age_s * 1e3) as i64);
         self.states.get_mut(place)?.step(&judged.verdict, at, 0.0, 0.0, f64::INFINITY)?;
-        Some(Change { alert, fired: true, at, figure: judged.figure })
+        Some(Change { alert, fired: true, at, title: alert.title, figure: judged.figure })
     }
 
     /// Every alert with its state, in the order of [`FINDINGS`].

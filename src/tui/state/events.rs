@@ -76,11 +76,11 @@ impl Log {
     }
 
     pub(super) fn push_alert(&mut self, now: Now, queue: &str, change: &Change) {
-        let Change { alert, fired, figure, .. } = change;
+        let Change { alert, fired, figure, title, .. } = change;
         let (tone, text) = match fired {
             true => {
                 let tone = if alert.level == Level::Critical { Tone::Bad } else { Tone::Warn };
-                (tone, format!("{queue}: alert {}: {}, {figure}", alert.name, alert.title))
+                (tone, format!("{queue}: alert {}: {title}, {figure}", alert.name))
             }
             false => (Tone::Good, format!("{queue}: alert {} is resolved", alert.name)),
         };
