@@ -149,8 +149,12 @@ from types t(kind, done_now, failed_now, done_minute, failed_minute, last_succes
 select (select count(*) from (select from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."run_at") > now() - interval '10 seconds' limit $1) new);
 
 -- causes
-select left(s.cause, 512), count(*), count(distinct s.kind), left(min(s.kind), 512), min(s.ended), max(s.ended),
-       (sum(count(*) filter (where not s.waits)) over ())::int8, count(*) filter (where s.waits)
+select left(s.cause, 512), count(*) filter (where not s.waits),
+       coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), left(coalesce(min(s.kind) filter (where not s.waits), min(s.kind)), 512),
+       coalesce(min(s.ended) filter (where not s.waits), min(s.ended)),
+       coalesce(max(s.ended) filter (where not s.waits), max(s.ended)),
+       (sum(count(*) filter (where not s.waits)) over ())::int8,
+       count(*) filter (where s.waits), max(s.ended) filter (where s.waits)
 from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended, f.waits from (
 (select coalesce((t."job_type")::text, '') as kind, (t."last_error")::text as error, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as ended, false as waits from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
 union all
@@ -159,7 +163,7 @@ union all
 (select coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
 ) f) s
 group by s.cause
-order by 2 desc, s.cause
+order by 2 desc, 8 desc, s.cause
 limit $2;
 
 -- claim

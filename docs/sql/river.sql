@@ -14,20 +14,22 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
-   from (select t.id, (t.queue)::text, t.kind,
-          case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
-          coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
-          case when ((t.state = 'discarded')) and (false) is not true then (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text end
-   from (select * from "public"."river_job" t where (t.finalized_at) is not null order by (t.finalized_at) desc limit $1) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+   from (select t.id, t.queue, t.kind, case when t.state = 'completed' then 'succeeded' else 'failed' end,
+       t.finalized_at, t.scheduled_at, t.attempted_at, t.attempt, t.errors[array_upper(t.errors, 1)] ->> 'error'
+from unnest('{completed,discarded}'::"public".river_job_state[]) s(state), lateral (
+  select * from "public"."river_job" j where j.state = s.state and j.finalized_at is not null
+  order by j.finalized_at desc limit $1
+) t
+order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -93,22 +95,16 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
           case when ((t.state = 'discarded')) and (false) is not true then (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text end
-   from (
-     (select * from "public"."river_job" t order by t.id desc limit $1)
-     union all
-     (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1)
-        and t.id < (select t.id from "public"."river_job" t order by t.id desc offset $1 - 1 limit 1)
-      order by t.id desc limit $1)
-   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+   from (select * from "public"."river_job" t where (t.finalized_at) is not null order by (t.finalized_at) desc limit $1) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -165,14 +161,95 @@ from types t(kind, done_now, failed_now, done_minute, failed_minute, last_succes
 -- attempts_3
 -- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
 with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.outcome::text,
+          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+          h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
+   from (select t.id, (t.queue)::text, t.kind,
+          case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
+          coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
+          case when ((t.state = 'discarded')) and (false) is not true then (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text end
+   from (
+     (select * from "public"."river_job" t order by t.id desc limit $1)
+     union all
+     (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1)
+        and t.id < (select t.id from "public"."river_job" t order by t.id desc offset $1 - 1 limit 1)
+      order by t.id desc limit $1)
+   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+), bounds as (
+  select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
+         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
+  from seen where not waits
+), ended as materialized (
+  select s.*, b.reach, b.success,
+         coalesce(min(ago) filter (where outcome = 'succeeded') over (partition by kind), 'infinity') as type_success
+  from seen s, bounds b
+  where outcome is not null or waits
+), starts as (
+  select count(*) as n, min(at) as last, max(at) as first,
+         max(least(before - at, due - at)) filter (where before is not null) as pause
+  from (select coalesce(started, ago) as at, due, lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc) as before
+        from ended where not waits and ago is not null) s
+), ids as materialized (
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
+    and length(job) between 1 and 18
+  group by job
+), failed_ids as (
+  select min(id) as first, max(id) as last from (select id from ids where failed order by id desc limit 10) f
+), types as (
+  select kind,
+         count(*) filter (where outcome = 'succeeded' and ago between -10 and least(reach, 10)),
+         count(*) filter (where outcome = 'failed' and ago between -10 and least(reach, 10)),
+         count(*) filter (where outcome = 'succeeded' and ago <= least(reach, 60)),
+         count(*) filter (where outcome = 'failed' and ago <= least(reach, 60)),
+         min(ago) filter (where outcome = 'succeeded'),
+         min(ago) filter (where outcome = 'failed'),
+         count(distinct job) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
+         max(ago) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
+         count(distinct job) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
+         max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
+         count(*) filter (where waits),
+         count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
+         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         count(started - ago) filter (where not waits),
+         max(started - ago) filter (where not waits),
+         max(due - started) filter (where not waits)
+  from ended group by kind
+  order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
+  limit $2
+)
+select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.runs, t.longest_run, t.longest_wait,
+       b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
+       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
+             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+     bounds b, starts s, failed_ids f;
+
+-- attempts_4
+-- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
+with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -248,19 +325,23 @@ order by 3 desc, 2
 limit $2;
 
 -- causes
-select left(s.cause, 512), count(*), count(distinct s.kind), left(min(s.kind), 512), min(s.ended), max(s.ended),
-       (sum(count(*) filter (where not s.waits)) over ())::int8, count(*) filter (where s.waits)
+select left(s.cause, 512), count(*) filter (where not s.waits),
+       coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), left(coalesce(min(s.kind) filter (where not s.waits), min(s.kind)), 512),
+       coalesce(min(s.ended) filter (where not s.waits), min(s.ended)),
+       coalesce(max(s.ended) filter (where not s.waits), max(s.ended)),
+       (sum(count(*) filter (where not s.waits)) over ())::int8,
+       count(*) filter (where s.waits), max(s.ended) filter (where s.waits)
 from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended, f.waits from (
 (select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as ended, false as waits from "public"."river_job" t where (t.state = 'discarded') limit $1)
 union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null) limit $1 / 2)
+(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null) limit $1 / 2)
+(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where ((t.attempt) > 0 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null) limit $1 / 2)
+(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 ) f) s
 group by s.cause
-order by 2 desc, s.cause
+order by 2 desc, 8 desc, s.cause
 limit $2;
 
 -- claimable
@@ -281,7 +362,7 @@ select (select count(*) from (select 1 from "public"."river_job" t where (t.stat
        (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'pending') limit $1) capped),
        extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took,
        e.more
-from (select count(*) filter (where over), count(*) >= $1 from ((select (t.attempted_at + interval '1 hour') <= now() as over from "public"."river_job" t where (t.state = 'running') limit $1)) held) e(n, more);
+from (select count(*) filter (where over), count(*) >= $1 from ((select (t.attempted_at + '3600 seconds'::interval) <= now() as over from "public"."river_job" t where (t.state = 'running') limit $1)) held) e(n, more);
 
 -- done_by_type
 select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue),
@@ -335,7 +416,7 @@ union all
 -- give_up
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
-         (t.attempted_at + interval '1 hour')::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
@@ -357,7 +438,7 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 -- give_up_blocked
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
-         (t.attempted_at + interval '1 hour')::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
@@ -378,7 +459,7 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 
 -- job
 select * from (
-(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 8193) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + interval '1 hour') > '-infinity' and (t.attempted_at + interval '1 hour') < '10000-01-01' then (t.attempted_at + interval '1 hour')::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
+(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 8193) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- job_lockers
@@ -404,12 +485,12 @@ limit $1;
 
 -- job_with_payload
 select * from (
-(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 8193) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + interval '1 hour') > '-infinity' and (t.attempted_at + interval '1 hour') < '10000-01-01' then (t.attempted_at + interval '1 hour')::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
+(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 8193) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- jobs
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + interval '1 hour') > '-infinity' and (t.attempted_at + interval '1 hour') < '10000-01-01' then (t.attempted_at + interval '1 hour')::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
        from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
    and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
@@ -474,7 +555,7 @@ union all
 
 -- leases
 select * from (
-(select left((t.id)::text, 1024), left(coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, ''), 1024), left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512), left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512), case when (t.attempted_at + interval '1 hour') > '-infinity' and (t.attempted_at + interval '1 hour') < '10000-01-01' then (t.attempted_at + interval '1 hour')::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512), case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries from "public"."river_job" t where (t.state = 'running') limit greatest($1, 2000))
+(select left((t.id)::text, 1024), left(coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, ''), 1024), left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512), left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512), case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512), case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries from "public"."river_job" t where (t.state = 'running') limit greatest($1, 2000))
 ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries)
 order by until nulls last, id limit $1;
 
@@ -551,10 +632,10 @@ from (
     and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state
-     from "public"."river_job" t where (t.state = 'running') and ($7::bool or (t.attempted_at + interval '1 hour') <= now())
+     from "public"."river_job" t where (t.state = 'running') and ($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.attempted_at + interval '1 hour')::timestamptz <= now() - make_interval(secs => $5::float8)) limit $1)
+       and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8)) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -622,6 +703,15 @@ union all (select (t.scheduled_at) as due from "public"."river_job" t where (t.s
 select (select extract(epoch from now() - due)::float8 from ((select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available') and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)) firsts order by due limit 1),
        extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took;
 
+-- overdue
+select count(*), max(o.ago) from (
+  (select date_part('epoch', now()) - date_part('epoch', ((t.scheduled_at))::timestamptz) from "public"."river_job" t where (t.state = 'scheduled')
+   and (t.scheduled_at) < now() - interval '5 seconds' and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit $1)
+  union all
+  (select date_part('epoch', now()) - date_part('epoch', ((t.scheduled_at))::timestamptz) from "public"."river_job" t where (t.state = 'retryable')
+   and (t.scheduled_at) < now() - interval '5 seconds' and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit $1)
+) o(ago);
+
 -- ready_by_type
 select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
 from (select * from (
@@ -634,11 +724,11 @@ limit $2;
 -- release
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
-         (t.attempted_at + interval '1 hour')::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
          null::int as pgwake_skip, case when (t.metadata ? 'cancel_attempted_at') then 0 when (t.attempt >= t.max_attempts) then 1 end as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
-    and coalesce(((t.state = 'running')), false) and ($3::bool or (t.attempted_at + interval '1 hour') <= now())
+    and coalesce(((t.state = 'running')), false) and ($3::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
   for update of t skip locked
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
@@ -669,17 +759,19 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 -- repeats
 select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, left(r.error, 512), count(*) over ()
 from (
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
-   from (select t.* from "public"."river_job" t where (t.state = 'running') limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or null::int8 >= 2)
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
+     then (t.metadata ->> 'river:rescue_count')::numeric end)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
+   from (select t.* from "public"."river_job" t where (t.state = 'running') limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
+     then (t.metadata ->> 'river:rescue_count')::numeric end)::int8 >= 2)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or null::int8 >= 2)
+   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or null::int8 >= 2)
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or null::int8 >= 2)
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
 ) r(id, kind, attempts, lost, error)
 order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
 limit $2;
@@ -687,7 +779,7 @@ limit $2;
 -- retry
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
-         (t.attempted_at + interval '1 hour')::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
@@ -715,7 +807,7 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 -- retry_cancelled
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
-         (t.attempted_at + interval '1 hour')::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
@@ -743,7 +835,7 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 -- run_now
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
-         (t.attempted_at + interval '1 hour')::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
@@ -790,7 +882,7 @@ limit $2;
 
 -- search_payloads
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + interval '1 hour') > '-infinity' and (t.attempted_at + interval '1 hour') < '10000-01-01' then (t.attempted_at + interval '1 hour')::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
        from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
    and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)

@@ -161,7 +161,8 @@ fn describe_action(name: &str, action: &ActionSql) -> String {
 fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
     let mut out = "\n## What pgwake can know\n\n\
          The evidence that each library leaves for [the verdict](verdict.md). Where finished jobs leave none, pgwake has to \
-         watch for a while. Where workers leave none, it can't prove that one is dead.\n\n\
+         watch for a while. Where workers leave none, it can't prove that one is dead. Some of it needs a recent version, a \
+         certain port or a setting; the sections below say which.\n\n\
          | library | finished jobs | errors | workers | who blocks a job | makes scheduled jobs ready | frees an expired lease |\n\
          |---|---|---|---|---|---|---|\n"
         .to_owned();

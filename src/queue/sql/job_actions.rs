@@ -73,8 +73,8 @@ pub(super) fn group_by_cause(types: &Types, failed: &str) -> String {
     format!(
         "select {}, count(*) filter (where not s.waits),\n       \
          coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), {},\n       \
-         coalesce(min(s.ended) filter (where not s.waits), min(s.ended)),\n       \
-         coalesce(max(s.ended) filter (where not s.waits), max(s.ended)),\n       \
+         case when bool_and(s.waits) then min(s.ended) else min(s.ended) filter (where not s.waits) end,\n       \
+         case when bool_and(s.waits) then max(s.ended) else max(s.ended) filter (where not s.waits) end,\n       \
          (sum(count(*) filter (where not s.waits)) over ())::int8,\n       \
          count(*) filter (where s.waits), max(s.ended) filter (where s.waits)\n\
          from (select {} as cause, f.kind, f.ended, f.waits from (\n{failed}\n) f) s\n\
