@@ -327,8 +327,8 @@ limit $2;
 -- causes
 select left(s.cause, 512), count(*) filter (where not s.waits),
        coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), left(coalesce(min(s.kind) filter (where not s.waits), min(s.kind)), 512),
-       coalesce(min(s.ended) filter (where not s.waits), min(s.ended)),
-       coalesce(max(s.ended) filter (where not s.waits), max(s.ended)),
+       case when bool_and(s.waits) then min(s.ended) else min(s.ended) filter (where not s.waits) end,
+       case when bool_and(s.waits) then max(s.ended) else max(s.ended) filter (where not s.waits) end,
        (sum(count(*) filter (where not s.waits)) over ())::int8,
        count(*) filter (where s.waits), max(s.ended) filter (where s.waits)
 from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended, f.waits from (
