@@ -4,7 +4,7 @@ Started by run.sh, which installs everything. Every run is timed by one rule, on
 
 1. a session takes an EXCLUSIVE lock on the table of jobs: everybody can still read it, nobody can claim;
 2. the worker process is started, connects and gets ready; its first claim queues at the lock;
-3. when as many sessions wait as have waited for the last half second, the lock is released: the clock starts;
+3. when as many sessions wait as have waited for the last 0.3 s, the lock is released: the clock starts;
 4. a session asks every 5 ms whether the last job is finished, and from then on whether nothing unfinished is
    left: the clock stops at the first yes.
 
@@ -32,7 +32,8 @@ from server import Server
 
 HERE = Path(__file__).resolve().parent
 POLL = 0.005
-SETTLED = 0.5
+#: Shorter than the lock timeout of a worker, which would otherwise give up and pause while the clock runs.
+SETTLED = 0.3
 READY_WITHIN = 60.0
 DRAINED_WITHIN = 600.0
 
