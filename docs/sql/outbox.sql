@@ -43,7 +43,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
 ), starts as (
   select count(*) as n, min(at) as last, max(at) as first,
          max(least(before - at, due - at)) filter (where before is not null) as pause
-  from (select coalesce(started, ago) as at, due, lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc) as before
+  from (select coalesce(started, ago) as at, due,
+               lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
   -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
@@ -104,7 +105,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
 ), starts as (
   select count(*) as n, min(at) as last, max(at) as first,
          max(least(before - at, due - at)) filter (where before is not null) as pause
-  from (select coalesce(started, ago) as at, due, lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc) as before
+  from (select coalesce(started, ago) as at, due,
+               lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
   -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.

@@ -176,7 +176,8 @@ async fn a_wait_is_compared_with_the_usual_pause() {
     scene.expect("nothing-starts", "1 worker on record");
     scene.expect_job(51, "nothing-starts", "workers are alive, but take no job");
     let polled = "update rows set started = ceil(extract(epoch from started) / 30 - 1) * interval '30 s' + '20 s' where state = 'done';
-                  update rows set due = started + '29 s', ended = started where state = 'done'";
+                  update rows set due = started + case when id % 5 = 2 then interval '29 s' else '1 s' end,
+                  ended = started where state = 'done'";
     sql(&scene.db.connect().await, polled).await;
     scene.expect("healthy", "workers usually take jobs within 29.0s");
 }
