@@ -7,6 +7,7 @@ mod evidence;
 #[path = "../support/fixtures.rs"]
 mod fixtures;
 mod help;
+mod incidents;
 mod mouse;
 mod operation;
 mod overview;

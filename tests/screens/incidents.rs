@@ -1,0 +1,49 @@
+//! The verdict on recordings of real workers. `benches/incidents/run.sh --record` makes them.
+
+use pgwake::config::Thresholds;
+use pgwake::diagnosis::{Level, Tracker};
+use pgwake::model::Event;
+use pgwake::recording;
+
+/// The names of the headlines that warn, in their order and without repeats.
+fn warnings(name: &str) -> Vec<&'static str> {
+    let path = format!("{}/tests/screens/incidents/{name}.jsonl", env!("CARGO_MANIFEST_DIR"));
+    let recorded = recording::read(std::fs::read(path).unwrap().as_slice()).unwrap();
+    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    let mut headlines = Vec::new();
+    for stamped in recorded.events {
+        match stamped.event {
+            Event::Backlog(backlog) => tracker.set_backlog(*backlog),
+            Event::Sample(sample) => {
+                tracker.observe(&sample, None);
+                headlines.push(tracker.diagnose(&sample));
+            }
+            _ => {}
+        }
+    }
+    assert!(headlines.len() > 15, "{name} has only {} samples", headlines.len());
+    let warn = headlines.iter().filter(|headline| headline.level >= Level::Warn);
+    let mut names: Vec<_> = warn.map(|headline| headline.name).collect();
+    names.dedup();
+    names
+}
+
+#[test]
+fn healthy_workloads_raise_no_warning() {
+    for name in ["polls-every-30s.pg-boss", "backlog-drains.graphile-worker"] {
+        assert_eq!(warnings(name), [""; 0], "{name}");
+    }
+}
+
+#[test]
+fn each_fault_is_named() {
+    for (name, finding) in [
+        ("all-jobs-fail.procrastinate", "failing"),
+        ("all-jobs-hang.pgqueuer", "nothing-finishes"),
+        ("key-held-by-hung-job.pg-boss", "jobs-blocked"),
+        ("worker-stopped.pgqueuer", "no-worker"),
+    ] {
+        let warnings = warnings(name);
+        assert_eq!(warnings.last(), Some(&finding), "{name}: {warnings:?}");
+    }
+}
