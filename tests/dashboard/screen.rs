@@ -197,7 +197,7 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     let db = database_on(&server).await;
     scene(&db, 5).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait("the first sample", |t| t.contains("● listening") && t.contains("sampled"));
     server.stop_only(Halt::Fast).unwrap();
     screen.wait("the loss", |t| t.contains("disconnected") || t.contains("lost") || t.contains("57P01"));
     let text = screen.wait("old numbers are marked", |t| t.contains("numbers are stale"));
