@@ -59,12 +59,12 @@ pub struct Attempts {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Outcomes {
-    /// Within [`Attempts::RATE_SPAN_S`].
+    /// Within the span of a rate.
     pub just_now: Tally,
     pub last_minute: Tally,
     pub last_success_s: Option<f64>,
     pub last_failure_s: Option<f64>,
-    /// Jobs that failed within [`Attempts::LATELY_S`], and after the last success.
+    /// Jobs that failed in the last five minutes, and after the last success.
     pub streak: u64,
     /// When the first of those failed.
     pub streak_s: Option<f64>,
