@@ -54,7 +54,7 @@ impl Facts<'_> {
         if own.chain(others).min().zip(held.since).is_some_and(|(start, since)| since + SAME_TIME < start) {
             return Some(Death::Restarted);
         }
-        let follows_heartbeat = sample.ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+        let follows_heartbeat = sample.ways.leases_follow_heartbeats();
         (follows_heartbeat && held.expires.is_some_and(|at| at <= sample.taken_at)).then_some(Death::Silent)
     }
 

@@ -173,7 +173,7 @@ fn explain_locked(job: &JobFacts, holder: &str, facts: Facts<'_>) -> Why {
     let ways = &facts.sample.ways;
     let is_alive = facts.workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
         || facts.live_library_workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
-        || ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+        || ways.leases_follow_heartbeats();
     if is_alive || !ways.is_foreign {
         return because("running", format!("{holder} is running it"));
     }

@@ -22,6 +22,11 @@ impl Ways {
         *self == Self::default()
     }
 
+    /// Whether a lease lasts only as long as its worker sends heartbeats.
+    pub(crate) fn leases_follow_heartbeats(&self) -> bool {
+        self.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat)
+    }
+
     /// The first value that's set for this type, its named queue or the whole queue.
     pub(crate) fn limit<T>(&self, job_type: Option<&str>, of: fn(&Limits) -> Option<T>) -> Option<T> {
         let fitting = self.limits.iter().filter(|limits| limits.covers(job_type) && of(limits).is_some());

@@ -123,7 +123,7 @@ pub(in crate::diagnosis) fn why_probably(facts: Facts<'_>) -> Option<String> {
     let may_be_busy = facts.leases().iter().any(|lease| {
         let longest =
             facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type).map(|usual| usual * 2.0));
-        let follows_heartbeat = facts.sample.ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+        let follows_heartbeat = facts.sample.ways.leases_follow_heartbeats();
         let is_beating = follows_heartbeat && !lease.is_expired(at);
         is_beating || facts.held_s(lease).zip(longest).is_some_and(|(held, longest)| held < longest)
     });

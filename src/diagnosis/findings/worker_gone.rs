@@ -12,7 +12,7 @@ finding!("worker-gone", "a dead worker holds jobs", Warn, Lasts::ConfirmedFact);
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
-    let follows_heartbeat = s.ways.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat);
+    let follows_heartbeat = s.ways.leases_follow_heartbeats();
     if !s.workers.is_current() && !s.library_workers.is_current() && !follows_heartbeat {
         return Judged::unread(&s.workers);
     }
