@@ -12,7 +12,7 @@ const HANDOVER_S: f64 = 5.0;
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.held_back;
     let Some(held) = reading.current() else {
-        return Judged::without(reading, "no job waits for another here");
+        return Judged::without(reading, "the profile doesn't describe it");
     };
     let mut stuck: Vec<&Blocked> = held.blocked.iter().filter(|group| is_stuck(facts, group)).collect();
     stuck.sort_by_key(|group| std::cmp::Reverse(group.jobs));

@@ -8,7 +8,7 @@ finding!("never-claimed", "no worker can claim a job", Warn, Lasts::Fact);
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.held_back;
     let Some(held) = reading.current() else {
-        return Judged::without(reading, "every ready job can be claimed");
+        return Judged::without(reading, "the profile doesn't describe it");
     };
     let Some(first) = held.unclaimable.first() else { return Judged::good("none") };
     let jobs = counted(held.unclaimable.iter().map(|group| group.jobs).sum(), "ready job");

@@ -8,7 +8,7 @@ finding!("scheduled-overdue", "scheduled jobs are overdue", Warn, Lasts::Confirm
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.overdue;
     let Some(overdue) = reading.current() else {
-        return Judged::without(reading, "scheduled jobs become ready by themselves");
+        return Judged::without(reading, "the profile names no mover");
     };
     if !is_late(facts, overdue.longest_s) {
         return Judged::good("none");
