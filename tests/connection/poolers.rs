@@ -238,7 +238,7 @@ async fn a_listen_session_that_bypasses_the_pooler_receives_wakeups() {
     worker.wait_for("started");
     support::wait_until("the worker listens", support::DEADLINE, async || {
         let sql = "select count(*) from pg_stat_activity where application_name like '%/listen'
-                   and state = 'idle' and query like '%pg_listening_channels%'";
+                   and state = 'idle' and query like 'select %pg_listening_channels%'";
         (number(&client, sql).await == 2).then_some(())
     })
     .await;

@@ -42,7 +42,7 @@ async fn until_at_least(client: &Client, n: i64, what: &str, sql: &str) {
 /// Pids of the sessions known to be listening: their last statement called `pg_listening_channels`.
 async fn listen_pids(client: &Client) -> BTreeSet<i32> {
     let sql = "select pid from pg_stat_activity
-               where application_name like '%/listen' and query like '%pg_listening_channels%' and state = 'idle'";
+               where application_name like '%/listen' and query like 'select %pg_listening_channels%' and state = 'idle'";
     let rows = client.query(sql, &[]).await.unwrap();
     rows.iter().map(|r| r.get(0)).collect()
 }

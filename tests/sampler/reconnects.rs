@@ -38,7 +38,9 @@ async fn until_one(admin: &Client, sql: &str) {
 /// Ends the worker's sessions whose application_name matches, once it listens.
 async fn cut(admin: &Client, sessions: &str) {
     let here = "from pg_stat_activity where datname = current_database() and application_name ~";
-    until_one(admin, &format!("select count(*) {here} '/listen' and query ~ 'listening_channels'")).await;
+    // The owner check prepares this statement first. A session that's ended then has never listened.
+    let has_checked = "state = 'idle' and query like 'select %pg_listening_channels%'";
+    until_one(admin, &format!("select count(*) {here} '/listen' and {has_checked}")).await;
     run(admin, &format!("select pg_terminate_backend(pid) {here} '/({sessions})'")).await;
 }
 

@@ -117,7 +117,7 @@ impl Bench {
     /// The pids of this database's sessions with this purpose. A LISTEN session counts once it has verified LISTEN.
     pub async fn pids(&self, purpose: &str) -> Vec<i32> {
         let proven = if purpose == "listen" {
-            "and state = 'idle' and query like '%pg_listening_channels%'"
+            "and state = 'idle' and query like 'select %pg_listening_channels%'"
         } else {
             ""
         };
