@@ -138,9 +138,8 @@ pub(super) struct OwnerCheck {
 struct Approvals {
     /// When all approvals expire and must be checked again.
     valid_until: Option<Instant>,
-    /// Each statement's guard: SQL that runs before it in the same transaction and returns no rows. It fails if a name
-    /// now resolves to another relation, or the relation's owner or triggers changed. Empty for catalog-only reads.
-    guards: HashMap<String, String>,
+    /// Each statement's guard.
+    guards: HashMap<String, Guard>,
     /// Cached lookups, keyed by the object's row in `asked` (see [`OBJECTS`]).
     objects: HashMap<String, Object>,
     wanted: BTreeSet<String>,
@@ -152,14 +151,40 @@ impl Approvals {
     }
 }
 
+/// SQL that runs before a statement in the same transaction, and returns no rows. It fails if a name now resolves to
+/// another relation, or the relation's owner or triggers changed. Empty for catalog-only reads.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Guard {
+    /// Statements that lock the relations which an untrusted role could change.
+    pub locks: String,
+    /// A condition for each relation. It's false, or raises an error.
+    conditions: Vec<String>,
+}
+
+impl Guard {
+    /// The select that follows the locks.
+    pub(super) fn check(&self) -> Option<String> {
+        (!self.conditions.is_empty()).then(|| format!("select where {}", self.conditions.join(" or ")))
+    }
+
+    pub(super) fn to_sql(&self) -> String {
+        self.check().map(|check| format!("{}{check}; ", self.locks)).unwrap_or_default()
+    }
+
+    fn and(mut self, other: Self) -> Self {
+        self.locks.push_str(&other.locks);
+        self.conditions.extend(other.conditions);
+        self
+    }
+}
+
 /// An object in the database that may run code when it's used.
 #[derive(Clone, Debug)]
 struct Object {
     untrusted_owners: Vec<String>,
     /// Quoted relation name. Empty if the object isn't a relation.
     relation: String,
-    /// SQL that fails if the relation has changed since the lookup. See [`Approvals::guards`].
-    guard: String,
+    guard: Guard,
 }
 
 impl Object {
@@ -216,10 +241,10 @@ pub(super) fn guard_failure(message: &str) -> Option<String> {
 }
 
 impl Session {
-    /// Checks the owners of everything a statement uses, and returns the guard to run before it (see
-    /// [`Approvals::guards`]). Skips ordinary roles and already approved statements. `types` are the parameter types.
-    pub(super) async fn approve(&self, sql: &str, types: &[&str]) -> Result<String, Error> {
-        let Some(check) = &self.owner_check else { return Ok(String::new()) };
+    /// Checks the owners of everything a statement uses, and returns the guard to run before it. Skips ordinary roles
+    /// and already approved statements. `types` are the parameter types.
+    pub(super) async fn approve(&self, sql: &str, types: &[&str]) -> Result<Guard, Error> {
+        let Some(check) = &self.owner_check else { return Ok(Guard::default()) };
         {
             let mut approvals = check.approvals.lock();
             let now = Instant::now();
@@ -261,7 +286,7 @@ impl Session {
         for object in &objects {
             self.ensure_owners_trusted(check, object, &object.relation).await?;
         }
-        let guard: String = objects.into_iter().map(|object| object.guard).collect();
+        let guard = objects.into_iter().map(|object| object.guard).fold(Guard::default(), Guard::and);
         check.approvals.lock().guards.insert(sql.to_owned(), guard.clone());
         Ok(guard)
     }
@@ -407,26 +432,26 @@ pub(super) fn refusal(message: impl Into<String>) -> Error {
     Error::Statement(ErrorDetails::new(Some(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE), message.into()))
 }
 
-/// SQL that fails if this relation has changed since this row of [`OBJECTS`] was read.
-fn guard_of(row: &TextRow, relation: &str) -> String {
+/// A guard that fails if this relation has changed since this row of [`OBJECTS`] was read.
+fn guard_of(row: &TextRow, relation: &str) -> Guard {
     let cell = |column| row.cell(column).unwrap_or_default();
     let (oid, owner, name) = (format!("{}::oid", cell(2)), cell(4), quote_literal(relation));
     let (may_change, is_written) = (row.is_true(7), row.is_true(3));
-    let mut guard = String::new();
+    let mut locks = String::new();
     if may_change {
         // locks the relation: waits for concurrent DDL, then blocks further DDL until the transaction ends
         let (lock, access) = (unique_name(), if is_written { "delete" } else { "select" });
-        guard = format!("prepare {lock} as {access} from {relation}; deallocate {lock}; ");
+        locks = format!("prepare {lock} as {access} from {relation}; deallocate {lock}; ");
     }
     let triggers = if may_change && is_written {
         format!(" and {} = '{}'", TRIGGERS.replace("c.oid", &oid), cell(8))
     } else {
         String::new()
     };
-    guard
-        + &format!(
-            "select where case when to_regclass({name}) is null or to_regclass({name}) = {oid} \
+    let condition = format!(
+        "case when to_regclass({name}) is null or to_regclass({name}) = {oid} \
          and {owner}::oid = (select relowner from pg_class where oid = {oid}){triggers} \
-         then false else (to_regclass({name})::text || ': {CHANGED}')::int = 0 end; "
-        )
+         then false else (to_regclass({name})::text || ': {CHANGED}')::int = 0 end"
+    );
+    Guard { locks, conditions: vec![condition] }
 }

@@ -106,6 +106,29 @@ pub(super) struct Prepared {
     has_planner_settings: AtomicBool,
 }
 
+impl Prepared {
+    fn call<'a>(&self, sql: &'a str, args: &'a [Arg<'a>]) -> Call<'a> {
+        let known = self.names.lock().get(sql).cloned();
+        Call { sql, args, is_new: known.is_none(), name: known.unwrap_or_else(unique_name) }
+    }
+}
+
+/// One execution of a prepared statement.
+struct Call<'a> {
+    sql: &'a str,
+    args: &'a [Arg<'a>],
+    name: String,
+    /// The session has yet to prepare it.
+    is_new: bool,
+}
+
+impl Call<'_> {
+    fn to_sql(&self) -> String {
+        let prepare = if self.is_new { prepare(&self.name, self.sql, self.args) } else { String::new() };
+        prepare + &execute("execute", &self.name, self.args)
+    }
+}
+
 impl Session {
     pub async fn query_prepared(&self, sql: &str, args: &[Arg<'_>]) -> Result<Vec<TextRow>, Error> {
         self.query_prepared_with(sql, args, None).await
@@ -120,24 +143,25 @@ impl Session {
         lock_timeout: Option<Duration>,
     ) -> Result<Vec<TextRow>, Error> {
         self.apply_planner_settings().await?;
-        let mut settings = self.approve(sql, &types(args)).await?;
-        if let Some(limit) = lock_timeout {
-            settings.insert_str(0, &format!("set local lock_timeout = {}; ", limit.as_millis()));
-        }
+        let guard = self.approve(sql, &types(args)).await?;
+        let limit = lock_timeout.map(|limit| format!("set local lock_timeout = {}; ", limit.as_millis()));
+        let limit = limit.unwrap_or_default();
         if self.prepared.is_pooled.load(Ordering::Relaxed) {
-            return self.prepare_and_run(&settings, "execute", sql, args).await;
+            return self.prepare_and_run(&(limit + &guard.to_sql()), "execute", sql, args).await;
         }
-        let known = self.prepared.names.lock().get(sql).map(ToOwned::to_owned);
-        let is_new = known.is_none();
-        let name = known.unwrap_or_else(unique_name);
-        let prepare = if is_new { prepare(&name, sql, args) } else { String::new() };
+        // The guard is prepared, too: planning it costs as much as a claim of ten jobs.
+        let check = guard.check();
+        let check = check.as_deref().map(|check| self.prepared.call(check, &[]));
+        let call = self.prepared.call(sql, args);
+        let calls = || check.iter().chain([&call]);
         // The statements of one message are one transaction.
-        let (local, execute) = (self.settings.set_local(), execute("execute", &name, args));
-        let message = format!("{local}{settings}{prepare}{execute}");
+        let statements: Vec<String> = calls().map(Call::to_sql).collect();
+        let local = self.settings.set_local();
+        let message = format!("{local}{limit}{}{}", guard.locks, statements.join("; "));
         match self.query_simple(&message).await {
             Ok(rows) => {
-                if is_new {
-                    self.prepared.names.lock().insert(sql.to_owned(), name);
+                for call in calls().filter(|call| call.is_new) {
+                    self.prepared.names.lock().insert(call.sql.to_owned(), call.name.clone());
                 }
                 Ok(rows)
             }
@@ -146,7 +170,7 @@ impl Session {
                     "a pooler drops this session's prepared statements, so they are planned each time"
                 );
                 self.prepared.is_pooled.store(true, Ordering::Relaxed);
-                self.prepare_and_run(&settings, "execute", sql, args).await
+                self.prepare_and_run(&(limit + &guard.to_sql()), "execute", sql, args).await
             }
             Err(e) => {
                 // a column's type has changed, so the prepared statement can never run again
@@ -155,8 +179,9 @@ impl Session {
                     self.prepared.names.lock().remove(sql);
                 }
                 // a rollback doesn't undo PREPARE
-                if (is_new || is_stale) && !e.is_session_lost() {
-                    let _ = self.query_simple(&format!("deallocate {name}")).await;
+                let is_unused = |call: &&Call<'_>| call.is_new || is_stale && call.sql == sql;
+                for call in calls().filter(is_unused).filter(|_| !e.is_session_lost()) {
+                    let _ = self.query_simple(&format!("deallocate {}", call.name)).await;
                 }
                 Err(e)
             }
@@ -186,7 +211,7 @@ impl Session {
         params: &[(&str, &str)],
     ) -> Result<Value, Error> {
         let args: Vec<Arg<'_>> = params.iter().map(|(of, value)| Arg::Sql(of, value)).collect();
-        let guard = self.approve(sql, &types(&args)).await?;
+        let guard = self.approve(sql, &types(&args)).await?.to_sql();
         let settings = as_sql("set local", settings.iter().copied()) + &guard;
         let command = "explain (format json) execute";
         let rows = self.prepare_and_run(&settings, command, sql, &args).await?;

@@ -174,7 +174,7 @@ impl Session {
     /// server refuses it, the session ends, or the deadline passes.
     pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let begin = self.approve(sql, &types).await?;
+        let begin = self.approve(sql, &types).await?.to_sql();
         let run = async {
             // Prepare first, because the statement must be pipelined directly after `begin`.
             let plan = self.plan(sql, params).await?;
@@ -245,7 +245,8 @@ impl Session {
         mut take: impl FnMut(&Row) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let begin = format!("begin; {}{}", self.settings.set_local(), self.approve(sql, &types).await?);
+        let guard = self.approve(sql, &types).await?.to_sql();
+        let begin = format!("begin; {}{guard}", self.settings.set_local());
         let params = params.iter().map(|(value, of)| (*value, of.clone()));
         let late = |_| Error::Deadline(max_pause);
         let read = async {

@@ -30,7 +30,7 @@ impl Run {
             return;
         }
         while let Some(at) = self.next_queue() {
-            if self.sessions.free_to_claim().is_none() {
+            if self.session_to_claim(at).is_none() {
                 return;
             }
             let requested: usize = self.served.iter().map(ServedQueue::requested_jobs).sum();
@@ -51,15 +51,25 @@ impl Run {
             if limit == 0 {
                 return;
             }
-            let Some((id, session)) = self.sessions.free_to_claim() else { return };
+            let Some((id, session)) = self.session_to_claim(at) else { return };
             self.turn = at + 1;
             let sent = self.new_claim(at, limit, (!session.is_behind_pooler()).then(|| session.pid()));
             self.send_claim(id, session, sent);
         }
     }
 
+    /// A free session. With a backlog, a claim may also follow another on its session, so that the server doesn't idle
+    /// between them. Their answers may be handled in either order, so a worker that runs one job at a time doesn't.
+    fn session_to_claim(&self, at: usize) -> Option<(SessionId, Arc<Session>)> {
+        let (served, s) = (&self.served[at], self.setup.settings);
+        let may_follow = served.has_backlog() && served.claim_limit >= s.batch && s.concurrency > 1;
+        self.sessions
+            .free_to_claim()
+            .or_else(|| self.sessions.free_for_second_claim().filter(|_| may_follow))
+    }
+
     pub(super) fn send_claim(&mut self, id: SessionId, session: Arc<Session>, sent: SentClaim) {
-        self.sessions.slots[id.slot].claiming = true;
+        self.sessions.slots[id.slot].claiming += 1;
         let served = &mut self.served[sent.queue];
         served.claims.push(sent.clone());
         let queue = served.queue.clone();
@@ -292,7 +302,7 @@ impl Run {
             return;
         };
         served.checking_next_due = true;
-        self.sessions.slots[id.slot].claiming = true;
+        self.sessions.slots[id.slot].claiming += 1;
         let (from, only_waiting) = served.plan_next_due_check(sent, Instant::now());
         let (queue, which) = (served.queue.clone(), sent.request.which.clone());
         let check = NextDueCheck { queue: at, got_jobs, only_waiting, claim_took };

@@ -17,6 +17,8 @@ use crate::queue::{self, Failure, Finished};
 
 /// How long a result may wait to be batched with other results.
 const FLUSH: Duration = Duration::from_millis(2);
+/// How long a result may wait while claims come back full.
+const FLUSH_WITH_BACKLOG: Duration = Duration::from_millis(10);
 /// While claims come back full, the results of this many claims share one statement and one commit.
 const CLAIMS_PER_RECORD: usize = 4;
 /// Gathering more results than this saves next to nothing.
@@ -54,15 +56,15 @@ impl Run {
         }
     }
 
-    /// Records results when there are enough for a statement, when the oldest has waited for [`FLUSH`], or when no
+    /// Records results when there are enough for a statement, when the oldest has waited long enough, or when no
     /// further result is about to come.
     pub(super) fn record_results(&mut self, now: Instant) {
         while let Some((n, since)) = self.inflight.results_to_record(now) {
-            let has_backlog = !self.is_stopping() && self.served.iter().any(ServedQueue::has_backlog);
+            let has_backlog = self.has_backlog();
             let is_idle = !has_backlog && self.tasks.is_empty() && self.inflight.waiting() == 0;
             let batch = self.setup.settings.batch;
             let enough = if has_backlog { batch.max(PLENTY.min(CLAIMS_PER_RECORD * batch)) } else { batch };
-            if n < enough && !is_idle && now < since + FLUSH {
+            if n < enough && !is_idle && now < since + self.flush_after() {
                 return;
             }
             if !self.send_results() {
@@ -71,12 +73,20 @@ impl Run {
         }
     }
 
+    fn has_backlog(&self) -> bool {
+        !self.is_stopping() && self.served.iter().any(ServedQueue::has_backlog)
+    }
+
+    fn flush_after(&self) -> Duration {
+        if self.has_backlog() { FLUSH_WITH_BACKLOG } else { FLUSH }
+    }
+
     pub(super) fn next_record(&self) -> Option<Instant> {
         let first = self
             .inflight
             .ended_since()
             .filter(|_| self.sessions.free_to_record().is_some())
-            .map(|at| at + FLUSH);
+            .map(|at| at + self.flush_after());
         first.into_iter().chain(self.inflight.next_retry()).min()
     }
 

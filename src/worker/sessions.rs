@@ -1,7 +1,7 @@
 //! The worker's database sessions and their responses.
 //!
-//! A session runs one claim at a time, pipelined with the statements that record job results. When PostgreSQL finishes
-//! a statement, the next is already in its socket, so it never waits for the worker.
+//! A session's claims are pipelined with the statements that record job results. When PostgreSQL finishes a statement,
+//! the next is already in its socket, so it never waits for the worker.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -54,7 +54,16 @@ impl Sessions {
     }
 
     pub(super) fn free_to_claim(&self) -> Option<(SessionId, Arc<Session>)> {
-        self.slots.iter().filter(|slot| !slot.claiming).find_map(SessionSlot::live)
+        self.slots.iter().filter(|slot| slot.claiming == 0).find_map(SessionSlot::live)
+    }
+
+    /// The only session, if a second claim can follow the one that it runs. Several sessions keep the server busy
+    /// without that.
+    pub(super) fn free_for_second_claim(&self) -> Option<(SessionId, Arc<Session>)> {
+        match self.slots.as_slice() {
+            [only] if only.claiming == 1 => only.live(),
+            _ => None,
+        }
     }
 
     /// A session that isn't recording a batch, preferably one that isn't claiming either.
@@ -66,7 +75,7 @@ impl Sessions {
     pub(super) fn finish_claiming(&mut self, id: SessionId) {
         let slot = &mut self.slots[id.slot];
         if slot.id == id {
-            slot.claiming = false;
+            slot.claiming -= 1;
         }
     }
 
@@ -147,8 +156,8 @@ impl Sessions {
 pub(super) struct SessionSlot {
     pub session: Option<Arc<Session>>,
     pub id: SessionId,
-    /// A claim, or the `NextDueCheck` that follows it, is in flight.
-    pub claiming: bool,
+    /// Number of claims in flight. The `NextDueCheck` that follows a claim counts as one.
+    pub claiming: usize,
     /// Number of result batches and heartbeats in flight.
     pub recording: usize,
     pub connecting: bool,
