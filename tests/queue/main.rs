@@ -14,6 +14,7 @@ mod claim;
 mod consumers;
 mod enqueue;
 mod finish;
+mod java_and_dotnet;
 mod job_actions;
 mod lease_marks;
 mod libraries;

@@ -11,6 +11,7 @@ pub const BUILTIN: &[(&str, &str)] = files! {
     "jobs" "outbox" "jobs-plain"
     "graphile-worker" "pg-boss" "pgqueuer" "procrastinate" "oban" "chancy" "apalis" "underway" "river"
     "good-job" "solid-queue" "que" "pgmq" "sqlxmq" "awa" "absurd"
+    "hangfire" "db-scheduler" "jobrunr" "quartz" "spring-modulith" "cap" "cap-received"
 };
 
 pub fn all_builtin() -> Vec<Profile> {
