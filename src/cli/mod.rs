@@ -46,7 +46,7 @@ use clap::error::ErrorKind;
 use crate::config::Target;
 use crate::diagnosis::Level;
 use crate::diagnosis::check::line;
-use crate::postgres::{Conninfo, Options, Session, UntrustedOwner};
+use crate::postgres::{Conninfo, Options, Purpose, Session, UntrustedOwner};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 use crate::sampler::{self, Sampler};
@@ -230,20 +230,22 @@ fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>
         .collect::<Result<_, _>>()?;
     if found.is_empty() {
         found = known;
+    } else {
+        queue::profile::add_older_releases(&mut found, &known);
     }
     set_rescue_times(&mut found, &settings::load(connect)?.settings.limits)?;
     if let Some(queue) = &connect.queue {
         for profile in &mut found {
             if profile.library.as_ref().is_some_and(|l| l.job.queue.is_some()) {
                 profile.only_queue = Some(queue.clone());
-            } else if !profile.optional && profile.name != *queue {
+            } else if !profile.optional && profile.name != *queue && profile.usual_name() != queue {
                 return Err(Failure::usage(format!(
                     "--queue: the table of profile {} doesn't hold several queues",
                     profile.name
                 )));
             }
         }
-        found.retain(|p| p.only_queue.is_some() || p.name == *queue);
+        found.retain(|p| p.only_queue.is_some() || p.name == *queue || p.usual_name() == queue);
     }
     for (i, profile) in found.iter().enumerate() {
         if found[..i].iter().any(|p| p.name == profile.name) {
@@ -280,13 +282,13 @@ fn known_profiles(connect: &Connect) -> Result<Vec<Profile>, Failure> {
 /// Applies `rescue_after` from the configuration file.
 fn set_rescue_times(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
     for limits in limits {
-        let profile = profiles.iter_mut().find(|profile| profile.name == limits.queue);
-        if let Some((profile, seconds)) = profile.zip(limits.rescue_after_s)
-            && !profile.set_rescue_after(seconds.ceil() as u64)
-        {
+        let Some(seconds) = limits.rescue_after_s else { continue };
+        let of_queue = profiles.iter_mut().filter(|profile| profile.usual_name() == limits.queue);
+        let is_set: Vec<bool> = of_queue.map(|p| p.set_rescue_after(seconds.ceil() as u64)).collect();
+        if is_set.first() == Some(&false) {
             return Err(Failure::usage(format!(
                 "limits.{}.rescue_after: this queue's leases don't end after a time that can be set; remove the key",
-                profile.name
+                limits.queue
             )));
         }
     }
@@ -306,7 +308,13 @@ fn sampler_setup(connect: &Connect, text: Option<String>) -> Result<sampler::Set
 }
 
 async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
-    let sampler = Sampler::connect(setup).await?;
+    let sampler = Sampler::connect(setup.clone()).await;
+    if matches!(sampler, Err(QueueError::NoQueue(_) | QueueError::Problem { .. }))
+        && let Ok(session) = Session::connect(&setup.conninfo, Purpose::Stats).await
+    {
+        print_warnings(&queue::release_warnings(&session, &setup.profiles).await);
+    }
+    let sampler = sampler?;
     print_warnings(&sampler.left_out());
     Ok(sampler)
 }
@@ -317,7 +325,9 @@ async fn open_queues(
     session: &Session,
     profiles: &[Profile],
 ) -> Result<Vec<Queue>, Failure> {
-    let queue::Found { queues, listing } = queue::find_queues(session, profiles, &[]).await?;
+    let found = queue::find_queues(session, profiles, &[]).await;
+    print_warnings(&queue::release_warnings(session, profiles).await);
+    let queue::Found { queues, listing } = found?;
     print_warnings(&session.left_out());
     print_warnings(crate::model::describe_unlisted(listing.unlisted).as_slice());
     if queues.is_empty() {

@@ -53,7 +53,12 @@ pub async fn run_checks(
     checks.run("role", grants::role(session)).await;
     checks.run("schema", schema::version(session)).await;
     checks.run(schema::FUNCTIONS, schema::functions(session)).await;
-    let queues = checks.open_queues(profiles).await;
+    let queues = checks.open_queues(profiles.clone()).await;
+    let releases = async {
+        let lines = queue::release_warnings(session, &profiles).await;
+        Ok(lines.into_iter().map(|line| Check::warn("library release", line)).collect::<Vec<_>>())
+    };
+    checks.run("library release", releases).await;
     checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
     for queue in &queues {
         let from = checks.found.len();

@@ -95,8 +95,8 @@ async fn open_listed(
             required.push(profile.clone());
         } else if of_kind.clone().next().is_some() {
             required.extend(of_kind.cloned());
-        } else if only.is_empty() {
-            let is_of_profile = |q: &&Queue| q.name().split(':').next() == Some(profile.name.as_str());
+        } else if only.is_empty() && !profile.optional {
+            let is_of_profile = |q: &&Queue| q.name().split(':').next() == Some(profile.usual_name());
             let known: Vec<Queue> = before.iter().filter(is_of_profile).cloned().collect();
             if known.is_empty() {
                 return Err(not_found(profile));

@@ -13,7 +13,7 @@ use crate::text::clean;
 
 /// Arrays with one element per profile: $1 table pattern, $2 schema or empty string, $3 newline-separated columns. A
 /// table matches only if it has all of the profile's columns. $5 is the limit per profile. Schemas and tables with a
-/// name in $4 are the last to be cut.
+/// name in $4 are the last to be cut. $6 is like $3, for columns that the table must not have.
 const FIND: &str = "\
 select f.nr, f.schema, f.name, f.found from (
   select p.nr, n.nspname::text as schema, c.relname::text as name,
@@ -21,7 +21,8 @@ select f.nr, f.schema, f.name, f.found from (
          row_number() over (partition by p.nr
            order by (c.relname = any ($4::text[]))::int + (n.nspname = any ($4::text[]))::int desc,
                     n.nspname, c.relname) as place
-  from unnest($1::text[], $2::text[], $3::text[]) with ordinality p(pattern, schema, columns, nr)
+  from unnest($1::text[], $2::text[], $3::text[], $6::text[])
+       with ordinality p(pattern, schema, columns, lacks, nr)
   join pg_class c on c.relname like p.pattern and c.relkind in ('r', 'p', 'f', 'v') and not c.relispartition
   join pg_namespace n on n.oid = c.relnamespace and (p.schema = '' or n.nspname = p.schema)
   where n.nspname !~ '^pg_(toast|temp)' and n.nspname not in ('pg_catalog', 'information_schema')
@@ -29,6 +30,8 @@ select f.nr, f.schema, f.name, f.found from (
       select from unnest(string_to_array(nullif(p.columns, ''), E'\\n')) k(name)
       where not exists (select from pg_attribute a
                         where a.attrelid = c.oid and a.attname = k.name and a.attnum > 0 and not a.attisdropped))
+    and not exists (select from pg_attribute a
+                    where a.attrelid = c.oid and a.attname = any (string_to_array(p.lacks, E'\\n')::name[]))
 ) f where f.place <= $5
 order by f.nr, f.schema collate \"C\", f.name collate \"C\"";
 
@@ -121,6 +124,7 @@ impl Listing {
         }
         give_names(&mut found, profiles);
         keep_chosen(&mut found, profiles);
+        fall_back_to_older_releases(&mut found, profiles);
         found
     }
 }
@@ -154,12 +158,15 @@ async fn list_tables(session: &Session, profiles: &[Profile]) -> Result<(Vec<Tab
     let columns = |p: &Profile| p.library.as_ref().map(|l| l.has.join("\n")).unwrap_or_default();
     let columns: Vec<String> = profiles.iter().map(columns).collect();
     let wanted: Vec<String> = profiles.iter().flat_map(names_of_chosen).collect();
-    let params: [Param<'_>; 5] = [
+    let lacks = |p: &Profile| p.library.as_ref().map(|l| l.lacks.join("\n")).unwrap_or_default();
+    let lacks: Vec<String> = profiles.iter().map(lacks).collect();
+    let params: [Param<'_>; 6] = [
         (&patterns, Type::TEXT_ARRAY),
         (&schemas, Type::TEXT_ARRAY),
         (&columns, Type::TEXT_ARRAY),
         (&wanted, Type::TEXT_ARRAY),
         (&MAX_QUEUES, Type::INT8),
+        (&lacks, Type::TEXT_ARRAY),
     ];
     let (mut tables, mut unlisted) = (Vec::new(), HashMap::new());
     for row in session.query(FIND, &params).await? {
@@ -180,7 +187,7 @@ fn beyond_limit(found: i64) -> u64 {
 
 /// `shop`, if the chosen queue is `river:shop` and this is the profile `river`.
 fn chosen_suffix(profile: &Profile) -> Option<&str> {
-    profile.only_queue.as_deref()?.strip_prefix(&profile.name)?.strip_prefix(':')
+    profile.only_queue.as_deref()?.strip_prefix(profile.usual_name())?.strip_prefix(':')
 }
 
 /// Names that the chosen queue's schema or table may have.
@@ -196,15 +203,21 @@ fn names_of_chosen(profile: &Profile) -> Vec<String> {
 /// Gives each table of a profile its own name, such as `river:shop` and `river:mail`. Tables that would still share a
 /// name are named after their schema and table.
 fn give_names(found: &mut [LibraryTable], profiles: &[Profile]) {
-    let mut tables_of = vec![0; profiles.len()];
+    let mut tables_of = vec![0_usize; profiles.len()];
     found.iter().for_each(|table| tables_of[table.kind] += 1);
     let mut uses: HashMap<String, usize> = HashMap::new();
     for LibraryTable { kind, profile } in found.iter_mut() {
         let general = &profiles[*kind];
         let suffix = clean(&general.distinct_name(profile));
-        if (tables_of[*kind] > 1 || general.has_table_per_queue()) && !suffix.is_empty() {
-            profile.name = format!("{}:{suffix}", general.name);
-        }
+        let name = general.usual_name();
+        // An older release in another schema doesn't change the name of the current one.
+        let of_library = profiles.iter().zip(&tables_of).filter(|(other, _)| other.usual_name() == name);
+        let tables = match general.is_for_older_releases() {
+            true => of_library.map(|(_, tables)| tables).sum(),
+            false => tables_of[*kind],
+        };
+        let has_suffix = (tables > 1 || general.has_table_per_queue()) && !suffix.is_empty();
+        profile.name = if has_suffix { format!("{name}:{suffix}") } else { name.to_owned() };
         *uses.entry(profile.name.clone()).or_default() += 1;
     }
     for LibraryTable { kind, profile } in found.iter_mut().filter(|table| uses[&table.profile.name] > 1) {
@@ -229,4 +242,16 @@ fn keep_chosen(found: &mut Vec<LibraryTable>, profiles: &[Profile]) {
             !general.has_table_per_queue() || general.distinct_name(profile) == chosen
         });
     }
+}
+
+/// Gives the tables of older releases to the named profile of their library, if it has none of its own.
+fn fall_back_to_older_releases(found: &mut Vec<LibraryTable>, profiles: &[Profile]) {
+    let kinds: HashSet<usize> = found.iter().map(|table| table.kind).collect();
+    found.retain_mut(|table| {
+        let older = &profiles[table.kind];
+        let named = profiles.iter().position(|p| !p.optional && p.name == older.usual_name());
+        let Some(named) = named.filter(|_| older.optional) else { return true };
+        table.kind = named;
+        !kinds.contains(&named)
+    });
 }

@@ -30,6 +30,7 @@ mod postponed;
 pub mod profile;
 mod prune;
 mod read;
+mod releases;
 mod scratch;
 mod sql;
 mod suggest;
@@ -77,6 +78,7 @@ pub use pauses::Claimable;
 pub use prune::Pruned;
 #[doc(hidden)]
 pub use read::CappedCounts;
+pub(crate) use releases::release_warnings;
 #[doc(hidden)]
 pub use scratch::{Tally, mark_scratch};
 #[doc(hidden)]

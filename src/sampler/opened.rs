@@ -48,6 +48,7 @@ pub(super) struct Opened {
     pub(super) queues: Vec<Queue>,
     read_only_default: Option<ReadOnlyDefault>,
     listing: Listing,
+    pub(super) release_warnings: Vec<String>,
     pub(super) list_again_at: Instant,
 }
 
@@ -147,6 +148,7 @@ pub(super) async fn open(setup: &Setup, before: &[Queue]) -> Result<Opened, Queu
     if queues.is_empty() {
         return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
     }
+    let release_warnings = queue::release_warnings(&session, &setup.profiles).await;
     // Set the statement timeout only now, because opening the queues may take longer than it allows.
     let probe = setup.sampling.probe_timeout;
     server_figures::set_limits(&session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
@@ -175,5 +177,5 @@ pub(super) async fn open(setup: &Setup, before: &[Queue]) -> Result<Opened, Queu
         unlisted: listing.unlisted,
     };
     let list_again_at = Instant::now() + LIST_EVERY;
-    Ok(Opened { session, server, queues, read_only_default, listing, list_again_at })
+    Ok(Opened { session, server, queues, read_only_default, listing, release_warnings, list_again_at })
 }

@@ -81,10 +81,11 @@ impl Sampler {
         &self.open.server
     }
 
-    /// Warnings about queues that aren't read.
+    /// Warnings about queues that aren't read, and about unsupported releases of libraries.
     pub fn left_out(&self) -> Vec<String> {
         let mut lines = self.untrusted();
         lines.extend(describe_unlisted(self.open.server.unlisted));
+        lines.extend_from_slice(&self.open.release_warnings);
         lines
     }
 

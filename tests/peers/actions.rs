@@ -201,7 +201,7 @@ fn now() -> f64 {
 
 /// Runs all cases of a library on one version of its schema.
 pub async fn compare(driver: &Driver, databases: &Databases<'_>, version: &str) -> Result<String, String> {
-    let name = format!("{}_{version}", driver.name).replace(['-', '.'], "_");
+    let name = format!("{}_{version}", driver.name).replace(['-', '.', '@'], "_");
     let original = databases.create(&name, "template1").await?;
     let scene = driver.for_actions(original.env.clone())?.run(&["arrange", version])?;
     let scene: Scene = serde_json::from_value(scene).map_err(|e| e.to_string())?;

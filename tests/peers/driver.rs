@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::older;
+
 /// Time limit for a driver's command. The driver has a shorter deadline of its own.
 const LIMIT: Duration = Duration::from_secs(120);
 /// Time limit for each installation step, which may download packages.
@@ -75,8 +77,10 @@ fn root() -> PathBuf {
 impl Driver {
     /// `home` keeps the installations. `env` says how to reach the database and where to log the runs of jobs.
     pub fn new(name: &str, home: &Path, env: Vec<(String, String)>) -> Self {
-        let here = root().join(name);
-        let kind = Kind::of(&here).expect("a driver");
+        let (library, release) = older::split(name);
+        let kind = Kind::of(&root().join(library)).expect("a driver");
+        let of_older = root().join(format!("{library}-older"));
+        let here = if release.is_some() && of_older.exists() { of_older } else { root().join(library) };
         Self { name: name.to_owned(), kind, here, home: home.join(name), env, script: "peer" }
     }
 
@@ -92,14 +96,20 @@ impl Driver {
 
     /// Installs the library, unless the same version is already installed.
     pub fn install(&self) -> Result<(), String> {
-        let list = self.here.join(self.kind.list());
+        let (library, release) = older::split(&self.name);
         let text =
             |path: &Path| std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()));
-        let mut wanted = text(&list)?;
+        let mut wanted = text(&root().join(library).join(self.kind.list()))?;
+        if let Some(release) = release {
+            wanted = older::pin(&wanted, library, release)?;
+        }
         let mark = self.home.join("installed");
         std::fs::create_dir_all(&self.home).map_err(|e| e.to_string())?;
+        let list = self.home.join(self.kind.list());
+        std::fs::write(&list, &wanted).map_err(|e| e.to_string())?;
         if !matches!(self.kind, Kind::Python) {
-            for file in self.kind.files().iter().copied().chain([self.kind.list()]) {
+            let shared = ["library.mjs"].into_iter().filter(|file| self.here.join(file).exists());
+            for file in self.kind.files().iter().copied().chain(shared) {
                 // Rust keeps the kit's relative path. Node's kit goes into the install folder, next to the packages.
                 let kept = Path::new(file).file_name().filter(|_| matches!(self.kind, Kind::Node));
                 let to = kept.map_or_else(|| self.home.join(file), |name| self.home.join(name));
@@ -170,6 +180,7 @@ impl Driver {
         command
             .args(args)
             .envs(self.env.iter().map(|(k, v)| (k, v)))
+            .envs(older::split(&self.name).1.map(|release| ("PEER_RELEASE", release)))
             .stdin(Stdio::null())
             .stdout(Stdio::piped());
         let log = self.home.join("log");

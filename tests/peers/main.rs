@@ -1,7 +1,7 @@
 //! Tests against real queue libraries. The figures that pgwake shows without any options must match the library's own
 //! counts. Then pgwake releases a killed worker's job, and the library's worker must run it exactly once more.
 //! For some libraries, every action is also compared with the library's own operation.
-//! Run them with `tests/peers/run [--million] [NAME…]`.
+//! Run them with `tests/peers/run [--million] [NAME[@RELEASE]…]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -9,6 +9,7 @@ mod actions;
 mod database;
 mod driver;
 mod million;
+mod older;
 #[path = "../support/program.rs"]
 mod program;
 mod rows;
@@ -34,7 +35,8 @@ fn main() -> ExitCode {
         std::env::args().skip(1).partition(|a| a.starts_with("--"));
     let mut known = driver::all();
     known.extend(workers::WORKERS.map(str::to_owned));
-    if let Some(unknown) = names.iter().find(|n| !known.contains(n)) {
+    known.extend(older::RELEASES.iter().map(|name| name.to_string()));
+    if let Some(unknown) = names.iter().find(|n| !known.iter().any(|k| k == older::split(n).0)) {
         eprintln!("no driver {unknown}; there are: {}", known.join(", "));
         return ExitCode::from(2);
     }
@@ -64,12 +66,12 @@ fn main() -> ExitCode {
         }
         rows.push(row);
     }
-    println!("{:<18} result", "library");
+    println!("{:<24} result", "library");
     for row in &rows {
         let bad: Vec<&str> = row.found.iter().filter(|(_, o)| o.is_err()).map(|(w, _)| *w).collect();
         let good = row.found.len() - bad.len();
         let end = if bad.is_empty() { String::new() } else { format!(", FAILED: {}", bad.join(", ")) };
-        println!("{:<18} {good} of {} hold{end}", row.name, row.found.len());
+        println!("{:<24} {good} of {} hold{end}", row.name, row.found.len());
     }
     let failed = rows.iter().any(|r| r.found.iter().any(|(_, o)| o.is_err()));
     if failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
@@ -84,7 +86,7 @@ fn one(
     row: &mut Row,
 ) -> Result<(), String> {
     let databases = Databases { server, password };
-    let database = runtime.block_on(databases.create(&name.replace('-', "_"), "template1"))?;
+    let database = runtime.block_on(databases.create(&name.replace(['-', '.', '@'], "_"), "template1"))?;
     let Database { conninfo, url, runs, env, .. } = database;
     if workers::WORKERS.contains(&name) {
         let outcome = runtime.block_on(workers::judge(name, &home.join(name), &url));
@@ -117,14 +119,25 @@ fn one(
             unknown(&["release", "--live", "--yes", "-d", &conninfo, &first]),
         ));
     }
-    for version in actions::versions(name) {
+    let is_older = older::split(name).1.is_some();
+    if is_older {
+        row.found.push(("shown under the library's name", is_named(&conninfo, older::split(name).0)));
+    }
+    for version in if is_older { &["current"] } else { actions::versions(name) } {
         let outcome = runtime.block_on(actions::compare(&driver, &databases, version));
         row.found.push(("actions as the library's own", outcome));
     }
-    if million {
+    if million && !is_older {
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));
     }
     Ok(())
+}
+
+/// Checks that the library's profile finds the queue without a warning, and that the server accepts every statement.
+fn is_named(conninfo: &str, library: &str) -> Result<String, String> {
+    let ran = program::run(&["profile", "check", library, "-d", conninfo], &[], "");
+    let is_right = ran.code == 0 && ran.out.starts_with(&format!("{library}  ")) && ran.err.is_empty();
+    if is_right { Ok(library.to_owned()) } else { Err(format!("{ran:?}")) }
 }
 
 /// Checks that a command fails with exit code 1 and an error message.

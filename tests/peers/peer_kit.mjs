@@ -7,6 +7,9 @@ export const URL = process.env.DATABASE_URL;
 // in this process handlers of "send" never end
 const HOLDS = process.env.PEER_HOLD === "1";
 
+// Whether the library's release is older than this one. Without PEER_RELEASE, it's the current one.
+export const isBefore = (release) => process.env.PEER_RELEASE?.localeCompare(release, "en", { numeric: true }) < 0;
+
 // One line for the start or the end of a run; lines this short are appended whole.
 const note = (job, what) => appendFileSync(process.env.PEER_RUNS, `${job} ${what}\n`);
 

@@ -27,5 +27,6 @@ mod producers;
 mod profiles;
 mod reads;
 mod release;
+mod releases;
 mod retention;
 mod sql_files;

@@ -47,7 +47,7 @@ pub fn libraries() -> String {
          here, see [a table of your own](getting-started.md#a-table-of-your-own).\n\n\
          | library | `--profile` | tested with | table | a lease ends | wake-ups | late result | release | retry | give up | run now |\n\
          |---|---|---|---|---|---|---|---|---|---|---|\n",
-        libraries.len()
+        libraries.iter().map(|(_, l)| &l.library).collect::<BTreeSet<_>>().len()
     );
     for (p, l) in &libraries {
         let channel = match (&p.channel, &l.channels_sql) {
@@ -60,8 +60,8 @@ pub fn libraries() -> String {
         };
         out.push_str(&format!(
             "| [{}](#{}) | `{}` | {} | `{}` | {} | {channel} | {} | {} | {} | {} | {} |\n",
-            l.library,
-            l.library.to_lowercase().replace(' ', "-"),
+            title(p, l),
+            title(p, l).to_lowercase().replace(' ', "-").replace('.', ""),
             p.name,
             l.version.as_ref().map_or_else(|| "a copy of its table".to_owned(), |v| format!("version {v}")),
             p.table,
@@ -89,7 +89,7 @@ pub fn libraries() -> String {
     );
     out.push_str(&evidence_table(&libraries));
     for (p, l) in &libraries {
-        out.push_str(&format!("\n## {}\n\n", l.library));
+        out.push_str(&format!("\n## {}\n\n", title(p, l)));
         for action in JobAction::ALL {
             out.push_str(&describe_action(action.word(), l.action(action)));
         }
@@ -131,6 +131,15 @@ pub fn libraries() -> String {
     out + GENERATED
 }
 
+/// The library's name. For older releases, also the first one that the profile fits.
+fn title(p: &Profile, l: &Library) -> String {
+    let keys = serde_json::to_value(l).unwrap();
+    match keys["like"].as_str().and_then(|like| p.name.strip_prefix(like)?.strip_prefix('-')) {
+        Some(release) => format!("{} {release}", l.library),
+        None => l.library.clone(),
+    }
+}
+
 /// The last line of a page that nobody should edit by hand.
 const GENERATED: &str = "\n<!-- Generated. CONTRIBUTING.md says how. -->\n";
 
@@ -166,7 +175,7 @@ fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
          | library | finished jobs | errors | workers | who blocks a job | makes scheduled jobs ready | frees an expired lease |\n\
          |---|---|---|---|---|---|---|\n"
         .to_owned();
-    for (_, l) in libraries {
+    for (p, l) in libraries {
         let sections = serde_json::to_value(l).unwrap();
         let has =
             |name: &str| sections[name].as_array().map_or(!sections[name].is_null(), |all| !all.is_empty());
@@ -186,7 +195,7 @@ fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
         };
         out.push_str(&format!(
             "| {} | {} | {} | {workers} | {} | {} | {rescuer} |\n",
-            l.library,
+            title(p, l),
             yes(has("history") || has_times),
             yes(l.job.error.is_some() || in_history),
             yes(has("blocked")),

@@ -12,6 +12,8 @@ pub const BUILTIN: &[(&str, &str)] = files! {
     "graphile-worker" "pg-boss" "pgqueuer" "procrastinate" "oban" "chancy" "apalis" "underway" "river"
     "good-job" "solid-queue" "que" "pgmq" "sqlxmq" "awa" "absurd"
     "hangfire" "db-scheduler" "jobrunr" "quartz" "spring-modulith" "cap" "cap-received"
+    "pg-boss-12.12" "pg-boss-11" "pg-boss-10" "pg-boss-9" "procrastinate-3.0" "procrastinate-2"
+    "graphile-worker-0.15"
 };
 
 pub fn all_builtin() -> Vec<Profile> {

@@ -31,6 +31,8 @@ pub struct Library {
     #[serde(skip_serializing)]
     pub(in crate::queue) fencing: Option<Fencing>,
     pub library: String,
+    /// The built-in profile that this one starts from.
+    pub(in crate::queue) like: Option<String>,
     /// The library version whose client and worker the profile was tested with. `None`: based on documentation only.
     pub version: Option<String>,
     /// The library version whose source the actions were compared with.
@@ -40,6 +42,9 @@ pub struct Library {
     /// Exact names of columns that distinguish the library's table from other tables with the same name.
     #[serde(default)]
     pub has: Vec<String>,
+    /// Columns that the table must not have, because they came with a later release.
+    #[serde(default)]
+    pub(in crate::queue) lacks: Vec<String>,
     /// The time zone of `timestamp without time zone` columns.
     pub zone: Option<String>,
     /// A query that returns one channel name per row, the main channel first. For libraries that compute channel names

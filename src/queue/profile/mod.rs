@@ -11,6 +11,7 @@ mod builtin;
 mod creation;
 mod expr;
 mod library;
+mod like;
 mod only_if;
 mod parse;
 mod sections;
@@ -29,6 +30,7 @@ pub use builtin::{BUILTIN, all_builtin};
 pub use expr::MAX_EXPIRIES;
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
+pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use sections::{BlockedSql, HistorySql};
 pub(in crate::queue) use template::JOB_ID;

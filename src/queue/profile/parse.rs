@@ -23,10 +23,11 @@ impl Profile {
             let message = e.message().replacen("unknown variant", "unknown name", 1);
             fail(format!("{place}{}{}", clean(&message), nearest(e.message())))
         };
-        let is_of_library =
-            text.parse::<toml::Table>().is_ok_and(|t| t.contains_key("library") || t.contains_key("job"));
+        let is_of_library = text
+            .parse::<toml::Table>()
+            .is_ok_and(|t| ["library", "job", "like"].iter().any(|key| t.contains_key(*key)));
         let profile: Self = if is_of_library {
-            toml::from_str::<Library>(text).map_err(unreadable)?.into_profile().map_err(fail)?
+            super::like::read_library(text).map_err(unreadable)?.into_profile().map_err(fail)?
         } else {
             toml::from_str(text).map_err(unreadable)?
         };

@@ -2,7 +2,7 @@
 
 import { Logger, makeWorkerUtils, run, runOnce } from "graphile-worker";
 import pg from "pg";
-import { main, runSend, until, URL } from "./peer_kit.mjs";
+import { isBefore, main, runSend, until, URL } from "./peer_kit.mjs";
 
 const logger = new Logger(() => (level, message) => process.stderr.write(`${level} ${message}\n`));
 const options = { connectionString: URL, noHandleSignals: true, logger };
@@ -10,8 +10,10 @@ const utils = await makeWorkerUtils(options);
 const pool = new pg.Pool({ connectionString: URL });
 const rows = async (sql, params) => (await pool.query(sql, params)).rows;
 
-const JOBS = "graphile_worker._private_jobs";
-const QUEUES = "graphile_worker._private_job_queues";
+const PREFIX = isBefore("0.16") ? "" : "_private_";
+const JOBS = `graphile_worker.${PREFIX}jobs`;
+const QUEUES = `graphile_worker.${PREFIX}job_queues`;
+const WAKEUP = { channel: "jobs:insert", payload: isBefore("0.16") ? "" : "count" };
 const later = () => new Date(Date.now() + 3_600_000);
 const add = async (task, spec) => (await utils.addJob(task, {}, spec)).id;
 const never = () => new Promise(() => {});
@@ -32,6 +34,8 @@ async function lock(task, jobs) {
   const locked = `select from ${JOBS} where id = any ($1::bigint[]) and locked_at is not null`;
   await until("the jobs are locked", async () => (await rows(locked, [jobs])).length === jobs.length);
 }
+
+const behind = async (queueName) => ({ [await add("send", { queueName })]: 1 });
 
 async function releases() {
   const release = cases("release", "rescue");
@@ -54,21 +58,26 @@ async function releases() {
   await rows("select graphile_worker.remove_job('removed')");
   await rows(`update ${JOBS} set locked_at = now() - interval '5 hours' where id = $1`, [stale.removed]);
 
-  const live = await add("live", { queueName: "live" });
-  await lock("live", [live]);
-  const behind = async (queueName) => ({ [await add("send", { queueName })]: 1 });
   return [
-    release("attempts left", stale.plain, 1, { wakes: [{ channel: "jobs:insert", payload: "count" }] }),
+    release("attempts left", stale.plain, 1, { wakes: [WAKEUP] }),
     release("no attempts left", stale.last, 0, { says: "no attempts" }),
     release("named queue", stale.queued, 1, { runs: await behind("mail") }),
     release("named queue, no attempts left", stale.lastQueued, 0, { runs: await behind("post") }),
     release("job key", stale.keyed, 1),
     release("replaced by its job key", stale.replaced, 0, { runs: { [replacement]: 1 } }),
     release("removed by its job key", stale.removed, 0),
+  ];
+}
+
+async function liveReleases() {
+  if (!utils.forceUnlockWorkers) return [];
+  const live = await add("live", { queueName: "live" });
+  await lock("live", [live]);
+  return [
     cases("release", "unlock")("live lease", live, 1, {
       pgwake: ["release", "--live", live],
       runs: await behind("live"),
-      differs: { "_private_jobs.run_at": "force_unlock_workers keeps it; pgwake follows the rescue" },
+      differs: { [`${PREFIX}jobs.run_at`]: "force_unlock_workers keeps it; pgwake follows the rescue" },
     }),
   ];
 }
@@ -96,7 +105,7 @@ async function retries() {
 async function others() {
   const giveUp = cases("give-up", "fail");
   const runNow = cases("run-now", "reschedule");
-  const differs = { "_private_jobs.last_error": "the caller chooses it; pgwake names the person" };
+  const differs = { [`${PREFIX}jobs.last_error`]: "the caller chooses it; pgwake names the person" };
   const named = (name) => ({ runAt: later(), queueName: name, jobKey: name });
   return [
     giveUp("ready", await add("send"), 0, { differs }),
@@ -132,9 +141,9 @@ await main({
   async arrange() {
     await utils.migrate();
     return {
-      cases: [...(await retries()), ...(await releases()), ...(await others())],
-      owners: { _private_jobs: { job: "t.id", order: "t.id" } },
-      differs: {},
+      cases: [...(await retries()), ...(await releases()), ...(await liveReleases()), ...(await others())],
+      owners: { [`${PREFIX}jobs`]: { job: "t.id", order: "t.id" } },
+      differs: isBefore("0.17") ? { [`${PREFIX}tasks.id`]: "each worker that starts uses up an id" } : {},
     };
   },
   async operate(calls) {

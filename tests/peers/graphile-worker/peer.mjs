@@ -2,8 +2,9 @@
 
 import { makeWorkerUtils, run, Logger } from "graphile-worker";
 import pg from "pg";
-import { main, runSend, say, until, URL } from "./peer_kit.mjs";
+import { isBefore, main, runSend, say, until, URL } from "./peer_kit.mjs";
 
+const JOBS = isBefore("0.16") ? "graphile_worker.jobs" : "graphile_worker._private_jobs";
 const logger = new Logger(() => (level, message) => process.stderr.write(`${level} ${message}\n`));
 const utils = () => makeWorkerUtils({ connectionString: URL, logger });
 const tasks = {
@@ -37,7 +38,7 @@ await main({
     await until("the jobs have ended", async () => {
       const now = await one(
         `select count(*)::int as left, count(*) filter (where attempts >= max_attempts and locked_at is null)::int as failed
-         from graphile_worker._private_jobs`,
+         from ${JOBS}`,
       );
       return now.left === 3 && now.failed === 3;
     });
@@ -50,7 +51,7 @@ await main({
     const ids = [...(await add(u, 1, "send", { queueName: "mail" })), ...(await add(u, 1, "send"))];
     await worker();
     await until("both are held", async () => {
-      const now = await one(`select count(*)::int as n from graphile_worker._private_jobs where locked_at is not null`);
+      const now = await one(`select count(*)::int as n from ${JOBS} where locked_at is not null`);
       return now.n === 2;
     });
     say({ holding: ids });
@@ -69,13 +70,13 @@ await main({
               count(*) filter (where locked_at is not null)::int as running,
               count(*) filter (where locked_at is null and attempts >= max_attempts)::int as failed,
               null as done
-       from graphile_worker._private_jobs`,
+       from ${JOBS}`,
     );
   },
   async work(...ids) {
     const w = await worker();
     await until("the jobs have ended", async () => {
-      const now = await one(`select count(*)::int as left from graphile_worker._private_jobs where id = any ($1::bigint[])`, [ids]);
+      const now = await one(`select count(*)::int as left from ${JOBS} where id = any ($1::bigint[])`, [ids]);
       return now.left === 0;
     });
     await w.stop();
