@@ -29,7 +29,8 @@ struct Watched {
 }
 
 impl Watched {
-    /// Loads a fixture into a database that isn't on UTC, runs `changes`, and finds the queue without a profile.
+    /// Loads a fixture into a database that isn't on UTC, runs `changes`, and finds the queue without a
+    /// profile.
     async fn new(name: &str, fixture: &str, changes: &str) -> Self {
         let db = database().await;
         let client = db.connect().await;
@@ -44,14 +45,16 @@ impl Watched {
         Self { db, session, queue }
     }
 
-    /// Ready, scheduled, running, expired, failed, cancelled and blocked jobs. `-` is unknown, or no such state.
+    /// Ready, scheduled, running, expired, failed, cancelled and blocked jobs.
+    /// `-` is unknown, or no such state.
     async fn counts(&self) -> String {
         let c = self.queue.counts(&self.session, 100).await.unwrap();
         let all = [c.ready, c.scheduled, c.running, c.expired, c.failed, c.cancelled, c.blocked];
         all.map(|count| count.map_or("-".to_owned(), |(jobs, _)| jobs.to_string())).join(" ")
     }
 
-    /// In every fixture, the oldest ready job has waited for ten minutes, and a scheduled one is due in an hour.
+    /// In every fixture, the oldest ready job has waited for ten minutes, and a scheduled one is due in an
+    /// hour.
     async fn assert_times(&self) {
         let oldest = self.queue.oldest_ready(&self.session).await.unwrap().0.unwrap();
         assert!((599.0..900.0).contains(&oldest), "{oldest}");
@@ -288,4 +291,18 @@ async fn cap_has_an_outbox_and_an_inbox_in_local_time() {
         assert_eq!(failed.row.job_type, kind);
         assert_eq!(failed.error.unwrap(), "BrokerException: no such mailbox");
     }
+}
+
+#[tokio::test]
+async fn a_hangfire_backlog_behind_many_finished_jobs_needs_no_further_index() {
+    let changes = "
+        insert into hangfire.job (id, stateid, statename, invocationdata, arguments, createdat)
+        select n, n, case when n > 100000 then 'Enqueued' else 'Succeeded' end, '{}', '[]', now()
+        from generate_series(100, 115000) n;
+        insert into hangfire.state (id, jobid, name, createdat)
+        select id, id, statename, createdat from hangfire.job where id >= 100;
+        insert into hangfire.jobqueue (jobid, queue)
+        select id, 'default' from hangfire.job where id > 100000";
+    let w = Watched::new("hangfire", HANGFIRE, changes).await;
+    assert_eq!(w.queue.missing_figures().all().collect::<Vec<_>>(), []);
 }
