@@ -31,7 +31,8 @@ select f.nr, f.schema, f.name, f.found from (
       where not exists (select from pg_attribute a
                         where a.attrelid = c.oid and a.attname = k.name and a.attnum > 0 and not a.attisdropped))
     and not exists (select from pg_attribute a
-                    where a.attrelid = c.oid and a.attname = any (string_to_array(p.lacks, E'\\n')::name[]))
+                    where a.attrelid = c.oid and p.lacks <> '' and string_to_array(p.lacks, E'\\n')
+                          && array[a.attname::text, a.attname || ' ' || format_type(a.atttypid, null)])
 ) f where f.place <= $5
 order by f.nr, f.schema collate \"C\", f.name collate \"C\"";
 

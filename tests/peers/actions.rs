@@ -29,6 +29,7 @@ pub fn versions(library: &str) -> &'static [&'static str] {
         "procrastinate" => &["current", "3.3"],
         "pg-boss" | "graphile-worker" | "pgqueuer" => &["current"],
         "oban" | "chancy" | "awa" | "absurd" | "pgmq" => &["current"],
+        "laravel" | "symfony-messenger" | "delayed-job" => &["current"],
         _ => &[],
     }
 }

@@ -21,12 +21,15 @@ enum Kind {
     Python,
     Node,
     Rust,
+    Php,
+    Ruby,
 }
 
 impl Kind {
     /// Detects the language from the manifest in a driver's folder.
     fn of(folder: &Path) -> Option<Self> {
-        [Self::Python, Self::Node, Self::Rust].into_iter().find(|k| folder.join(k.list()).exists())
+        let all = [Self::Python, Self::Node, Self::Rust, Self::Php, Self::Ruby];
+        all.into_iter().find(|k| folder.join(k.list()).exists())
     }
 
     fn list(self) -> &'static str {
@@ -34,13 +37,15 @@ impl Kind {
             Self::Python => "requirements.txt",
             Self::Node => "package.json",
             Self::Rust => "Cargo.toml",
+            Self::Php => "php.packages",
+            Self::Ruby => "ruby.packages",
         }
     }
 
-    /// The source files to copy along with the manifest: the driver and the shared kit. Python drivers run in place.
+    /// The source files to copy along with the manifest: the driver and the shared kit. Other drivers run in place.
     fn files(self) -> &'static [&'static str] {
         match self {
-            Self::Python => &[],
+            Self::Python | Self::Php | Self::Ruby => &[],
             Self::Node => &["peer.mjs", "../peer_kit.mjs"],
             Self::Rust => &["peer.rs", "../peer_kit.rs"],
         }
@@ -107,7 +112,7 @@ impl Driver {
         std::fs::create_dir_all(&self.home).map_err(|e| e.to_string())?;
         let list = self.home.join(self.kind.list());
         std::fs::write(&list, &wanted).map_err(|e| e.to_string())?;
-        if !matches!(self.kind, Kind::Python) {
+        if matches!(self.kind, Kind::Node | Kind::Rust) {
             let shared = ["library.mjs"].into_iter().filter(|file| self.here.join(file).exists());
             for file in self.kind.files().iter().copied().chain(shared) {
                 // Rust keeps the kit's relative path. Node's kit goes into the install folder, next to the packages.
@@ -147,6 +152,7 @@ impl Driver {
                 cargo.env("CARGO_TARGET_DIR", self.built()).env("CARGO_PROFILE_DEV_DEBUG", "0");
                 self.step(&mut cargo)?;
             }
+            Kind::Php | Kind::Ruby => return ensure_debian_packages(&wanted),
         }
         std::fs::write(mark, wanted).map_err(|e| e.to_string())
     }
@@ -176,6 +182,8 @@ impl Driver {
                 c
             }
             Kind::Rust => Command::new(self.built().join("debug").join(format!("peer-{}", self.name))),
+            Kind::Php => self.in_place("php", "php"),
+            Kind::Ruby => self.in_place("ruby", "rb"),
         };
         command
             .args(args)
@@ -186,6 +194,13 @@ impl Driver {
         let log = self.home.join("log");
         let log = std::fs::OpenOptions::new().create(true).append(true).open(log).unwrap();
         command.stderr(log).process_group(0);
+        command
+    }
+
+    /// Runs the script with Debian's interpreter, which finds Debian's packages.
+    fn in_place(&self, interpreter: &str, extension: &str) -> Command {
+        let mut command = Command::new(Path::new("/usr/bin").join(interpreter));
+        command.arg(self.here.join(self.script).with_extension(extension));
         command
     }
 
@@ -223,6 +238,19 @@ impl Driver {
         };
         Ok((child, ids.iter().map(|v| v.as_str().unwrap_or_default().to_owned()).collect()))
     }
+}
+
+/// Checks a list of Debian's packages. Installing them changes the system, so that's left to the user.
+fn ensure_debian_packages(list: &str) -> Result<(), String> {
+    let is_installed = |package: &&str| {
+        let status = Command::new("dpkg-query").args(["-W", "-f=${db:Status-Status}", package]).output();
+        status.is_ok_and(|status| status.stdout == b"installed")
+    };
+    let missing: Vec<&str> = list.split_whitespace().filter(|package| !is_installed(package)).collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(format!("Debian's packages are missing; run: apt-get install {}", missing.join(" ")))
 }
 
 /// Finds a Python for a requirements file. A line such as `# python 3.12` sets the minimum version.

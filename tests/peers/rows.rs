@@ -15,12 +15,15 @@ from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where c.relkind in ('r', 'p') and not c.relispartition
   and n.nspname not in ('pg_catalog', 'information_schema')";
 
-/// How the rows of a table belong to jobs. Both fields are SQL over the row `t`.
+/// How the rows of a table belong to jobs. `job` and `order` are SQL over the row `t`.
 #[derive(Deserialize)]
 pub struct Owner {
     job: String,
     /// The order of a job's rows.
     order: String,
+    /// Columns that hold a time as seconds since 1970.
+    #[serde(default)]
+    epochs: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,7 +51,9 @@ pub struct Period {
 impl Period {
     /// Whether two times can come from the same rule. Times from before the period must be equal.
     fn explains(self, a: f64, b: f64) -> bool {
-        a.min(b) >= self.began && (a - b).abs() <= self.ended - self.began
+        let has_whole_seconds = a.fract() == 0.0 && b.fract() == 0.0;
+        let began = if has_whole_seconds { self.began.floor() } else { self.began };
+        a.min(b) >= began && (a - b).abs() <= self.ended - began
     }
 }
 
@@ -70,9 +75,11 @@ impl Rows {
                 Some(owner) => (owner.job.as_str(), owner.order.as_str()),
                 None => ("''", "to_jsonb(t) -> 'id', t::text"),
             };
+            let epochs = owners.get(&name).into_iter().flat_map(|owner| &owner.epochs);
             let times: Vec<String> = times
                 .iter()
                 .map(|c| format!("'{c}', case when isfinite(t.{c}) then date_part('epoch', t.{c}) end"))
+                .chain(epochs.map(|c| format!("'{c}', t.{c}")))
                 .collect();
             let sql = format!(
                 "select ({job})::text, to_jsonb(t)::text, jsonb_build_object({})::text \

@@ -21,6 +21,7 @@ mod libraries;
 mod library_actions;
 mod migrate;
 mod operations;
+mod php_and_ruby;
 mod places;
 mod plans;
 mod producers;

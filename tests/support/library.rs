@@ -20,6 +20,9 @@ pub fn fixture(name: &str) -> &'static str {
         "awa" => include_str!("../peers/fixtures/awa.sql"),
         "apalis" => include_str!("../peers/fixtures/apalis.sql"),
         "absurd" => include_str!("../peers/fixtures/absurd.sql"),
+        "laravel" => include_str!("../peers/fixtures/laravel.sql"),
+        "symfony-messenger" => include_str!("../peers/fixtures/symfony-messenger.sql"),
+        "delayed-job" => include_str!("../peers/fixtures/delayed-job.sql"),
         other => panic!("no fixture {other}"),
     }
 }

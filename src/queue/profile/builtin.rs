@@ -14,6 +14,7 @@ pub const BUILTIN: &[(&str, &str)] = files! {
     "hangfire" "db-scheduler" "jobrunr" "quartz" "spring-modulith" "cap" "cap-received"
     "pg-boss-12.12" "pg-boss-11" "pg-boss-10" "pg-boss-9" "procrastinate-3.0" "procrastinate-2"
     "graphile-worker-0.15"
+    "laravel" "symfony-messenger" "delayed-job"
 };
 
 pub fn all_builtin() -> Vec<Profile> {

@@ -42,7 +42,8 @@ pub struct Library {
     /// Exact names of columns that distinguish the library's table from other tables with the same name.
     #[serde(default)]
     pub has: Vec<String>,
-    /// Columns that the table must not have, because they came with a later release.
+    /// Columns that the table must not have, because they came with a later release. An entry with a type, such as
+    /// `due bigint`, rules out only that type.
     #[serde(default)]
     pub(in crate::queue) lacks: Vec<String>,
     /// The time zone of `timestamp without time zone` columns.
@@ -164,6 +165,8 @@ pub struct RowSource {
     pub due: Option<String>,
     /// An indexed ORDER BY expression, oldest job first. Lists of failed and done jobs use it in reverse.
     pub order: Option<String>,
+    /// Replaces `job.by_id`, if the rows of `from` have ids of another kind.
+    pub by_id: Option<String>,
     /// A condition on the catalog. Where it's false, the source is dropped.
     pub only_if: Option<String>,
 }

@@ -1,6 +1,6 @@
 //! Replaces the placeholders in a library's profile with the schema and name of a detected table.
 
-use super::{Library, Profile};
+use super::{Library, Profile, RowSource};
 use crate::text::{change_strings, qualified, quote_ident};
 
 /// Placeholder for a job's id until a statement is built. No PostgreSQL identifier can contain a NUL.
@@ -77,6 +77,11 @@ impl Library {
     /// The condition that finds the job whose id this SQL expression returns.
     pub fn by_id(&self, id: &str) -> String {
         self.job.by_id.replace(JOB_ID, id)
+    }
+
+    /// The condition that finds a job among the rows of one source.
+    pub(in crate::queue) fn by_id_in(&self, source: &RowSource, id: &str) -> String {
+        source.by_id.as_ref().unwrap_or(&self.job.by_id).replace(JOB_ID, id)
     }
 }
 

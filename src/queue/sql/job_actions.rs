@@ -249,14 +249,17 @@ impl LibraryBuilder<'_> {
         let id = self.types.excerpt(&self.id(), ID);
         let shown = shown_job(&id, &self.version());
         let relation = self.p.relation();
-        let select =
-            |from: &str| format!("(select {shown} from {from} where {} limit 1)", self.by_id("$1"));
+        let select = |source: &RowSource| {
+            format!(
+                "(select {shown} from {} where {} limit 1)",
+                self.from(source),
+                self.by_id_in(source, "$1")
+            )
+        };
         // Some libraries keep the jobs of a state in a table of their own.
         let sources = JobState::ALL.iter().flat_map(|state| self.l.sources(*state));
-        let others =
-            sources.filter_map(|source| source.from.as_ref()).filter(|from| !from.contains(&relation));
-        let all: Vec<String> =
-            others.map(|from| select(from)).chain([select(&format!("{relation} t"))]).collect();
+        let others = sources.filter(|source| !self.from(source).contains(&relation));
+        let all: Vec<String> = others.chain([&RowSource::default()]).map(select).collect();
         format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
     }
 

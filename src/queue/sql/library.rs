@@ -134,6 +134,10 @@ impl LibraryBuilder<'_> {
         format!("({})", self.l.by_id(&format!("{param}::text")))
     }
 
+    pub(super) fn by_id_in(&self, source: &RowSource, param: &str) -> String {
+        format!("({})", self.l.by_id_in(source, &format!("{param}::text")))
+    }
+
     pub(super) fn text(&self, expression: Option<&String>, characters: u32) -> String {
         let text = expression.map_or_else(|| "null::text".to_owned(), |e| format!("({e})::text"));
         self.types.excerpt(&text, characters)
@@ -531,10 +535,10 @@ impl LibraryBuilder<'_> {
 
     /// Reads the job with id $1. States whose rows are in another table are checked first.
     fn job(&self, payload: bool) -> String {
-        let (columns, by_id) = (self.all_columns(payload), self.by_id("$1"));
-        let select = |from: &str, state: &str, also: &str| {
+        let columns = self.all_columns(payload);
+        let select = |from: &str, state: &str, condition: &str| {
             format!(
-                "(select {columns} from {from}, lateral (select {state}) one(pgwake_state) where {by_id}{also} limit 1)"
+                "(select {columns} from {from}, lateral (select {state}) one(pgwake_state) where {condition} limit 1)"
             )
         };
         let (mut selects, mut cases) = (Vec::new(), String::new());
@@ -543,12 +547,15 @@ impl LibraryBuilder<'_> {
         {
             let (word, is) = (state.word(), self.is(source));
             match &source.from {
-                Some(from) => selects.push(select(from, &format!("'{word}'::text"), &format!(" and {is}"))),
+                Some(from) => {
+                    let condition = format!("{} and {is}", self.by_id_in(source, "$1"));
+                    selects.push(select(from, &format!("'{word}'::text"), &condition));
+                }
                 None => cases.push_str(&format!(" when {is} then '{word}'")),
             }
         }
         let state = if cases.is_empty() { "null::text".to_owned() } else { format!("case{cases} end") };
-        selects.push(select(&format!("{} t", self.p.relation()), &state, ""));
+        selects.push(select(&format!("{} t", self.p.relation()), &state, &self.by_id("$1")));
         format!("select * from (\n{}\n) one limit 1", selects.join("\nunion all\n"))
     }
 

@@ -1,0 +1,87 @@
+<?php
+// Laravel: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs.
+
+namespace Peer;
+
+use Illuminate\Queue\Jobs\DatabaseJob;
+use Illuminate\Queue\Jobs\DatabaseJobRecord;
+use Illuminate\Support\Carbon;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Queue;
+
+require __DIR__.'/app.php';
+
+/** Lets a job fail for good, and returns its UUID. */
+function failed(Send $job, string $connection = 'database'): string
+{
+    Queue::connection($connection)->push($job);
+    artisan('queue:work', ['connection' => $connection, '--stop-when-empty' => true, '--sleep' => 0]);
+    return app('queue.failer')->all()[0]->id;
+}
+
+function claimed(Send $job): DatabaseJob
+{
+    Queue::push($job);
+    return Queue::pop();
+}
+
+function release_case(string $name, DatabaseJob $job, int $runs, array $more = []): array
+{
+    $id = (string) $job->getJobId();
+    $why = 'the library inserts a copy, and pgwake keeps the row';
+    return action_case('release', $name, $id, [$job->uuid() => $runs], $more + [
+        'pgwake' => ['release', $id, '--live'],
+        'library' => [['release', $id]],
+        'differs' => array_fill_keys(['jobs.id', 'jobs.available_at', 'jobs.created_at'], $why),
+    ]);
+}
+
+function arrange(): array
+{
+    migrate();
+    Carbon::setTestNow(Carbon::now()->subHour());
+    [$once, $thrice] = [failed(new Send(tries: 1)), failed(new Send(tries: 3))];
+    [$late, $elsewhere] = [failed(new Send(retryUntil: 1)), failed(new Send(), 'other')];
+    [$live, $last, $expired] = [claimed(new Send()), claimed(new Send(tries: 1)), claimed(new Send())];
+    $retried = fn ($uuid) => ['library' => [['retry', $uuid]]];
+    $cases = [
+        action_case('retry', 'one try', $once, [$once => 1], $retried($once)),
+        action_case('retry', 'three tries', $thrice, [$thrice => 1], $retried($thrice)),
+        action_case('retry', 'a deadline', $late, [$late => 0], ['code' => 1, 'says' => 'retryUntil']),
+        action_case('retry', 'elsewhere', $elsewhere, [$elsewhere => 0], ['code' => 1, 'says' => 'connection']),
+        release_case('tries are left', $live, 1),
+        release_case('no try is left', $last, 0, ['says' => 'no tries are left']),
+        release_case('expired', $expired, 1, [
+            'library' => [],
+            'differs' => ['jobs.reserved_at' => 'the library leaves it to the next claim'],
+        ]),
+    ];
+    $job = "t.payload::json ->> 'uuid'";
+    return [
+        'cases' => $cases,
+        'owners' => [
+            'jobs' => ['job' => $job, 'order' => 't.id', 'epochs' => ['available_at', 'created_at']],
+            'failed_jobs' => ['job' => $job, 'order' => 't.id'],
+        ],
+        'differs' => new \stdClass(),
+    ];
+}
+
+function operate(string $calls): void
+{
+    foreach (json_decode($calls) as [$call, $id]) {
+        if ($call === 'retry') {
+            artisan('queue:retry', ['id' => [$id]]);
+        } else {
+            $row = new DatabaseJobRecord(DB::table('jobs')->find($id));
+            (new DatabaseJob(app(), Queue::connection(), $row, 'database', $row->queue))->release();
+        }
+    }
+}
+
+function drain(): void
+{
+    work();
+}
+
+main();
