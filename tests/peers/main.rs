@@ -111,7 +111,11 @@ fn one(
     let first = held.first().ok_or("nothing is held")?.clone();
     if tells {
         row.found.push(("leases of the killed worker", leases_are(&conninfo, &held)));
-        is_released(&driver, &conninfo, &runs, &held, row)?;
+        if is_only_watched(name) {
+            row.found.push(("release is refused", refuses(&conninfo, &first)));
+        } else {
+            is_released(&driver, &conninfo, &runs, &held, row)?;
+        }
     } else {
         row.found.push(("leases are told to be unknown", unknown(&["leases", "--json", &conninfo])));
         row.found.push((
@@ -123,7 +127,7 @@ fn one(
     if is_older {
         row.found.push(("shown under the library's name", is_named(&conninfo, older::split(name).0)));
     }
-    for version in if is_older { &["current"] } else { actions::versions(name) } {
+    for version in if is_older && !is_only_watched(name) { &["current"] } else { actions::versions(name) } {
         let outcome = runtime.block_on(actions::compare(&driver, &databases, version));
         row.found.push(("actions as the library's own", outcome));
     }
@@ -131,6 +135,11 @@ fn one(
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));
     }
     Ok(())
+}
+
+/// Whether pgwake offers no action for this release of a library.
+fn is_only_watched(name: &str) -> bool {
+    matches!(older::split(name), ("django-tasks", _) | ("dbos", Some(_)))
 }
 
 /// Checks that the library's profile finds the queue without a warning, and that the server accepts every statement.

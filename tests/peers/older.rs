@@ -3,6 +3,12 @@
 
 /// At least one release for each schema that the registries have.
 pub const RELEASES: &[&str] = &[
+    "bullmq@6.0.0",
+    "dbos@1.14.0",
+    "dbos@2.10.0",
+    "django-tasks@0.4.0",
+    "django-tasks@0.6.1",
+    "django-tasks@0.9.0",
     "graphile-worker@0.15.1",
     "graphile-worker@0.16.6",
     "pg-boss@9.0.3",

@@ -118,7 +118,10 @@ pub fn differences(library: &Rows, pgwake: &Rows, period: Period) -> Vec<Differe
             for (column, value) in &theirs.columns {
                 let time = |row: &Row| row.times.get(column).copied().flatten();
                 let is_close = time(theirs).zip(time(ours)).is_some_and(|(a, b)| period.explains(a, b));
-                if *value != ours.columns[column] && !is_close {
+                let seconds = |row: &Row| Some(row.columns[column].as_f64()? / 1000.0);
+                let is_close_in_ms =
+                    seconds(theirs).zip(seconds(ours)).is_some_and(|(a, b)| period.explains(a, b));
+                if *value != ours.columns[column] && !is_close && !is_close_in_ms {
                     differs(column, value.clone(), ours.columns[column].clone());
                 }
             }

@@ -20,6 +20,7 @@ mod lease_marks;
 mod libraries;
 mod library_actions;
 mod migrate;
+mod node_and_python;
 mod operations;
 mod php_and_ruby;
 mod places;

@@ -207,7 +207,9 @@ fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
 
 fn lease_end(l: &Library) -> &'static str {
     let until = &l.lease.until;
-    if until.contains("infinity'::timestamptz") {
+    if until == "null::timestamptz" {
+        "never"
+    } else if until.contains("infinity'::timestamptz") {
         "with its session"
     } else if until.contains("select") || until.contains("heartbeat") {
         "when heartbeats stop"
