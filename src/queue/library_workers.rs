@@ -18,7 +18,8 @@ select count(*) filter (where works or listens), count(*) filter (where listens)
        count(*) filter (where query ~ '^\s*(<insufficient privilege>|begin|commit|end|rollback|discard all|deallocate \S+)?\s*;?\s*$')
 from (
   select query,
-         query ~ '^\s*listen' and exists (select from unnest($3::text[]) c where strpos(query, lower(c)) > 0) as listens,
+         query ~ '^(\s|--[^\n]*\n)*listen'
+           and exists (select from unnest($3::text[]) c where strpos(query, lower(c)) > 0) as listens,
          application_name like '%/work%' or coalesce(query ~* $1::text,
            exists (select from unnest($2::text[]) n where strpos(query, lower(n)) > 0)
            and query !~ '^\s*(with \w+ as \(\s*)?insert|add_job|enqueue|defer_job|\.send') as works

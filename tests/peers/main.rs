@@ -139,7 +139,7 @@ fn one(
 
 /// Whether pgwake offers no action for this release of a library.
 fn is_only_watched(name: &str) -> bool {
-    matches!(older::split(name), ("django-tasks", _) | ("dbos", Some(_)))
+    matches!(older::split(name), ("django-tasks", _) | ("dbos", Some("1.14.0" | "2.10.0")))
 }
 
 /// Checks that the library's profile finds the queue without a warning, and that the server accepts every statement.

@@ -1,5 +1,7 @@
 //! Tables of BullMQ, django-tasks and DBOS, each loaded from a fixture. `tests/peers` compares their actions.
 
+use std::collections::BTreeSet;
+
 use chrono::Utc;
 use pgwake::model::{JobAction, JobFacts, JobQuery, JobState};
 use pgwake::postgres::Session;
@@ -131,6 +133,48 @@ async fn bullmq_names_what_a_job_waits_for() {
     let free = bullmq.pgwake(&["job", "report/1"]);
     assert!(free.code == 0 && !free.out.contains("concurrency"), "{free:?}");
     assert_eq!(bullmq.queue.paused_types(&bullmq.session).await.unwrap(), ["post"]);
+}
+
+#[tokio::test]
+async fn a_listen_behind_a_comment_counts_as_a_listener() {
+    let bullmq = Loaded::new("bullmq", BULLMQ, "").await;
+    let worker = bullmq.db.connect().await;
+    run(&worker, "-- BullMQ explains;\n-- each statement.\nLISTEN bullmq_jobs;\n").await;
+    let status = bullmq.pgwake(&["status"]);
+    assert!(status.code == 0 && !status.out.contains("no session is known to listen"), "{status:?}");
+}
+
+#[tokio::test]
+async fn the_suggested_indexes_make_a_large_backlog_readable() {
+    let rows = "from generate_series(1, 60000) n";
+    let bullmq = format!(
+        "insert into job (id, state, added_at_ms, process_at_ms)
+         select 'x' || n, (array['waiting', 'delayed'])[n % 2 + 1]::state, n, n % 2 * 4e12 {rows}"
+    );
+    let django = format!(
+        "insert into django_tasks_database_dbtaskresult (status, enqueued_at)
+         select (array['READY', 'SUCCESSFUL'])[n % 2 + 1], now() {rows}"
+    );
+    let dbos = format!(
+        "insert into workflow_status (workflow_uuid, status, created_at, delay_until_epoch_ms)
+         select n, (array['ENQUEUED', 'DELAYED'])[n % 2 + 1], n, nullif(n % 2, 0) * 4e12 {rows}"
+    );
+    for (name, fixture, backlog) in
+        [("bullmq", BULLMQ, bullmq), ("django-tasks", DJANGO, django), ("dbos", DBOS, dbos)]
+    {
+        let loaded = Loaded::new(name, fixture, &backlog).await;
+        let client = loaded.db.connect().await;
+        let advice =
+            loaded.queue.missing_figures().unindexed().filter_map(|(_, why)| why.split_once("add: "));
+        for index in advice.map(|(_, index)| index).collect::<BTreeSet<_>>() {
+            run(&client, index).await;
+        }
+        run(&client, "analyze").await;
+        let queue = the_one(&loaded.session, name).await;
+        assert_eq!(queue.missing_figures().unindexed().collect::<Vec<_>>(), [], "{name}");
+        let ready = queue.counts(&loaded.session, 100).await.unwrap().ready;
+        assert_eq!(ready, Some((100, true)), "{name}");
+    }
 }
 
 #[tokio::test]

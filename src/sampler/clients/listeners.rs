@@ -185,7 +185,9 @@ fn parse_backend(row: &Row) -> Result<Backend, Error> {
 fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Option<Listener> {
     let (mut channels, mut ran_listen) = known.map(|l| (l.channels, l.ran_listen)).unwrap_or_default();
     let mut does_nothing_else = false;
-    for statement in backend.statement.split(';') {
+    // Comments go first, because they may contain a semicolon.
+    let lines = backend.statement.lines().filter(|line| !line.trim_start().starts_with("--"));
+    for statement in lines.collect::<Vec<_>>().join("\n").split(';') {
         if let Some(channel) = channel_after("unlisten", statement) {
             channels.retain(|known| channel != "*" && *known != channel);
         } else if let Some(channel) = channel_after("listen", statement) {

@@ -12,7 +12,7 @@ from peer_kit import HOLDS, URL, note, say
 
 ACTIVE = ["ENQUEUED", "PENDING"]
 # Older releases have no delays, and declare their queues in the process.
-IS_OLDER = "PEER_RELEASE" in os.environ
+IS_OLDER = not hasattr(DBOS, "register_queue")
 
 
 @DBOS.workflow(name="send")

@@ -1,6 +1,6 @@
 """django-tasks: its own migrations, client, worker (db_worker) and counts (the model's query sets).
 
-Up to 0.11 the database backend is part of django-tasks, and django-tasks-db isn't used.
+In the older releases the database backend is part of django-tasks, and django-tasks-db isn't used.
 """
 
 import datetime
