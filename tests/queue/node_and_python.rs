@@ -108,6 +108,7 @@ async fn bullmq_is_read_with_and_without_the_prefix_of_its_first_releases() {
         bullmq.assert_listed(11).await;
         assert_eq!(bullmq.holders().await, ["bbbbbbbb expired", "web aaaaaaaa"]);
         assert!(bullmq.error("mail/8").await.starts_with("no such mailbox"));
+        assert_eq!(bullmq.job("mail/8").await.row.max_attempts, Some(1));
         assert_eq!(bullmq.queue.channel(), Some("bullmq_jobs"));
         // The fixture lacks the functions that the actions call.
         bullmq.assert_no_action();

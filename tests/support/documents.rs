@@ -118,8 +118,19 @@ pub fn libraries() -> String {
             let indexes: BTreeSet<&String> = l.index.values().collect();
             out.push_str("\nIndexes for large tables:\n\n```sql\n");
             for index in indexes {
-                let index = index
-                    .replace("{table}", &p.table)
+                let fill = |text: String, (name, sql): (&String, &String)| {
+                    text.replace(&format!("{{{name}}}"), sql)
+                };
+                let table = match p.table.as_str() {
+                    "*" => "TABLE".to_owned(),
+                    table if p.has_table_per_queue() => table.to_owned(),
+                    table => table.replace('*', "PREFIX"),
+                };
+                let index = l
+                    .sql
+                    .iter()
+                    .fold(index.clone(), fill)
+                    .replace("{table}", &table)
                     .replace("{schema}.", "")
                     .replace("{*}", "QUEUE")
                     .replace('*', "QUEUE");
