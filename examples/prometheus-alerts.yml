@@ -32,6 +32,13 @@ groups:
         annotations:
           summary: "{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
+      - alert: PgwakeCannotJudge
+        expr: last_over_time(pgwake_alert_firing{level="unknown"}[5m]) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.queue }}: {{ $labels.alert }}"
+          runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeNotListening
         expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1
         for: 5m

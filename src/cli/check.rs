@@ -6,12 +6,11 @@ use clap::Args;
 use tokio::time::timeout;
 
 use super::watched::Watched;
-use super::{Connect, Failure, Outcome, print, print_warnings, sampler_setup};
+use super::{Connect, Failure, Outcome, first_contact, open_sampler, print, print_warnings, sampler_setup};
 use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range};
 use crate::model::describe_unlisted;
-use crate::sampler::Sampler;
 use crate::text::parse_time;
 
 #[derive(Debug, Args)]
@@ -37,7 +36,7 @@ pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
     let checked = timeout(args.timeout, check_queues(connect, &args, &mut unlisted)).await;
     let (level, text) = match checked {
         Ok(Ok(found)) => found,
-        Ok(Err(failure)) => (Level::Unknown, line(Level::Unknown, &failure.line)),
+        Ok(Err(failure)) => (Level::Unknown, line(Level::Unknown, &failure.in_one_line())),
         Err(_) => no_answer(&args, unlisted),
     };
     print(&format!("{text}\n"))?;
@@ -61,7 +60,10 @@ async fn check_queues(
     for limit in counts.flat_map(|(_, range)| [range.start, range.end]).filter(|limit| limit.is_finite()) {
         setup.sampling.cap = setup.sampling.cap.max(limit.min(1e9) as i64 + 1);
     }
-    let sampler = Sampler::connect(setup.clone()).await?;
+    let sampler = match open_sampler(&setup).await {
+        Ok(sampler) => sampler,
+        Err(failure) => return Err(first_contact::explain(connect, failure).await),
+    };
     print_warnings(&sampler.untrusted());
     *unlisted = sampler.server().unlisted;
     let mut watched = Watched::new(connect, &setup, sampler).await?;

@@ -4,7 +4,7 @@
 //! them, so a database that hangs never delays a key, and a terminal that blocks never keeps a socket from being read.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use chrono::Local;
@@ -50,7 +50,7 @@ pub(super) type SuspendRequest = Option<oneshot::Sender<()>>;
 pub struct Pause {
     pub(super) requests: mpsc::UnboundedSender<SuspendRequest>,
     /// The embedded worker's job commands, which must exit before the program is suspended.
-    pub(super) commands: Option<Exec>,
+    pub(super) commands: Arc<OnceLock<Exec>>,
 }
 
 /// Minimum time between two rings of the bell.
@@ -293,7 +293,7 @@ impl EventLoop {
             return Ok(());
         }
         if let Some(Pause { requests, commands }) = &self.pause {
-            let is_busy = commands.as_ref().is_some_and(|commands| commands.running() > 0);
+            let is_busy = commands.get().is_some_and(|commands| commands.running() > 0);
             let (begun, paused) = oneshot::channel();
             let _ = requests.send(Some(begun));
             let _ =

@@ -4,8 +4,9 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use super::logging::Writer;
-use super::{Connect, Failure};
-use crate::config::{HandlerKind, Handling};
+use super::{Connect, Failure, settings};
+use crate::config::{HandlerKind, Handling, WorkerSettings};
+use crate::model::FoundHandler;
 use crate::queue;
 use crate::text::{clean, fit, width};
 use crate::worker::{Exec, ExecError, Handler, HandlerError, Practice};
@@ -76,6 +77,21 @@ impl JobHandler {
     /// Checks that the program still exists.
     pub(super) fn check(&self) -> Result<(), ExecError> {
         self.exec().map_or(Ok(()), Exec::check)
+    }
+}
+
+/// The options that say which configuration file has the dashboard's handler.
+pub(super) struct HandlerSource(pub Connect);
+
+impl HandlerSource {
+    /// `None` if the file names no handler.
+    pub(super) fn read(&self) -> Result<Option<(JobHandler, WorkerSettings, FoundHandler)>, Failure> {
+        let settings = settings::load(&self.0)?.settings;
+        Ok(JobHandler::find(None, &[], None, &settings.handling)?.map(|handler| {
+            let (name, runs) = (handler.name().to_owned(), handler.exec().map(Exec::command_line));
+            let found = FoundHandler { name, runs, queues: configured_queues(&self.0, &settings.handling) };
+            (handler, settings.worker, found)
+        }))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Carries out the intents of the screen: actions on queues, the embedded worker and the demo's faults.
 
 use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -9,13 +9,14 @@ use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
 
 use super::event_loop::SuspendRequest;
-use super::handler::JobHandler;
+use super::handler::{HandlerSource, JobHandler};
 use crate::demo::Demo;
-use crate::model::{ActionEvent, Ended, Event, Guide, Intent, Preview, Sink, WorkerEvent};
+use crate::model::{ActionEvent, Ended, Event, Guide, Intent, Preview, Sink, TableIntent, WorkerEvent};
 use crate::operations::{Operator, Stopper};
 use crate::postgres::Listener;
 use crate::queue::QueueError;
-use crate::worker::{self, Stop};
+use crate::queue::profile::Profile;
+use crate::worker::{self, Exec, Stop};
 
 pub(super) struct IntentRunner {
     pub operator: Operator,
@@ -23,6 +24,8 @@ pub(super) struct IntentRunner {
     pub demo: Option<Arc<Demo>>,
     /// Sends requests for job lists and job details to the slow sampler.
     pub reads: mpsc::Sender<Intent>,
+    /// Sends requests about how tables are read.
+    pub tables: mpsc::Sender<TableIntent>,
     pub interval: watch::Sender<Duration>,
     /// Name of the queue on the screen, for the sampler.
     pub shown: watch::Sender<Option<String>>,
@@ -33,13 +36,25 @@ pub(super) struct IntentRunner {
 
 /// The dashboard's own worker. It shares the dashboard's LISTEN session.
 pub(super) struct EmbeddedWorker {
-    /// `None` if no handler is configured.
-    setup: Option<(worker::Setup, JobHandler)>,
+    parts: WorkerParts,
+    /// `None` while no handler is configured.
+    setup: parking_lot::Mutex<Option<(worker::Setup, JobHandler)>>,
     listener: Arc<Listener>,
     sink: Arc<dyn Sink>,
     running: Mutex<Option<RunningWorker>>,
     /// The queues that it was last started on.
     queues: Mutex<Vec<String>>,
+}
+
+/// What the dashboard needs to give its worker a handler, at the start or later.
+pub(super) struct WorkerParts {
+    pub conninfo: crate::postgres::Conninfo,
+    pub profiles: watch::Receiver<Vec<Profile>>,
+    /// How long running jobs may take when the worker stops.
+    pub grace: Duration,
+    pub source: Option<HandlerSource>,
+    /// Gets the handler's command, so that the screen can wait for it.
+    pub commands: Arc<OnceLock<Exec>>,
 }
 
 struct RunningWorker {
@@ -55,7 +70,8 @@ impl IntentRunner {
         mut intents: mpsc::Receiver<Intent>,
         mut suspends: mpsc::UnboundedReceiver<SuspendRequest>,
     ) {
-        let Self { mut operator, worker, demo, reads, interval, shown, watching, always_watch } = self;
+        let Self { mut operator, worker, demo, reads, tables, interval, shown, watching, always_watch } =
+            self;
         let stopper = operator.stopper();
         let (actions, mut next_action) = mpsc::channel::<Intent>(16);
         let stop_current = stopper.clone();
@@ -78,6 +94,12 @@ impl IntentRunner {
                     }
                     Intent::Watch { on } => {
                         watching.send_replace(on || always_watch);
+                        continue;
+                    }
+                    Intent::Table(intent) => {
+                        if tables.try_send(intent).is_err() {
+                            refuse(refusals.as_ref(), "this", "earlier requests are still running");
+                        }
                         continue;
                     }
                     Intent::Jobs { .. } | Intent::Job { .. } => &reads,
@@ -113,12 +135,36 @@ impl IntentRunner {
 }
 
 impl EmbeddedWorker {
-    pub(super) fn new(
-        setup: Option<(worker::Setup, JobHandler)>,
-        listener: Arc<Listener>,
-        sink: Arc<dyn Sink>,
-    ) -> Self {
-        Self { setup, listener, sink, running: Mutex::default(), queues: Mutex::default() }
+    pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
+        let (setup, running, queues) = Default::default();
+        Self { parts, setup, listener, sink, running, queues }
+    }
+
+    pub(super) fn set_handler(&self, handler: JobHandler, settings: crate::config::WorkerSettings) {
+        if let Some(exec) = handler.exec() {
+            self.parts.commands.get_or_init(|| exec.clone());
+        }
+        let setup = worker::Setup {
+            name: worker::unique_name(),
+            conninfo: self.parts.conninfo.clone(),
+            profiles: Vec::new(),
+            settings: crate::config::WorkerSettings { grace: self.parts.grace, ..settings },
+            until_empty: false,
+        };
+        *self.setup.lock() = Some((setup, handler));
+    }
+
+    /// Reads the configuration file again, unless there's a handler already.
+    fn find_handler(&self) {
+        let source = self.parts.source.as_ref().filter(|_| self.setup.lock().is_none());
+        match source.map(HandlerSource::read) {
+            Some(Ok(Some((handler, settings, found)))) => {
+                self.set_handler(handler, settings);
+                self.sink.emit(Event::Handler(found));
+            }
+            Some(Err(failure)) => refuse(self.sink.as_ref(), "start the worker", &failure.line),
+            Some(Ok(None)) | None => {}
+        }
     }
 
     /// Closes the LISTEN session and stops the worker while the program is suspended: nobody would read the session's
@@ -167,7 +213,8 @@ impl EmbeddedWorker {
         if running.as_ref().is_some_and(|r| !r.task.is_finished()) {
             return;
         }
-        let Some((setup, handler)) = self.setup.clone() else {
+        let configured = self.setup.lock().clone();
+        let Some((mut setup, handler)) = configured else {
             refuse(self.sink.as_ref(), "start the worker", "no handler is configured");
             return;
         };
@@ -181,6 +228,7 @@ impl EmbeddedWorker {
             return;
         }
         self.queues.lock().await.clone_from(&queues);
+        setup.profiles = self.parts.profiles.borrow().clone();
         let (stop, stopped) = Stop::new();
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
         let task = tokio::spawn(async move {
@@ -204,6 +252,7 @@ async fn carry_out(
     match &intent {
         // Errors name their operation, because another popup may have been opened since.
         Intent::Preview(operation) => {
+            operator.set_profiles(worker.parts.profiles.borrow().clone());
             let preview = operator.preview(operation).await.unwrap_or_else(|e| Preview {
                 refusal: Some(e.to_string()),
                 ..Preview::new(operation.clone(), "", "")
@@ -222,6 +271,7 @@ async fn carry_out(
             });
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
         }
+        Intent::FindHandler => worker.find_handler(),
         Intent::StartWorker { queues } => worker.start(queues.clone()).await,
         Intent::Worker { on: true } => worker.start_again().await,
         Intent::Worker { on: false } => {

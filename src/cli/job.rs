@@ -8,7 +8,7 @@ use super::watched::Watched;
 use super::{Connect, Failure, Outcome, failures, leases, operation, print, sampler_setup, settings};
 use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
-use crate::text::{bytes_count, clean};
+use crate::text::{bytes_count, clean, job_name};
 
 #[derive(Debug, Args)]
 #[command(subcommand_negates_reqs = true)]
@@ -113,8 +113,8 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
 /// Formats a job: first the reason for its state, then its history.
 fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> String {
     let state = job.row.state.map_or(job.status.as_str(), |state| state.word());
-    let (queue, id, job_type) = (&detail.queue, &job.row.id, &job.row.job_type);
-    let mut text = format!("{queue}: job {id} of type {job_type}, {state}\n  {}\n", why.text);
+    let (queue, name) = (&detail.queue, job_name(&job.row.id, &job.row.job_type));
+    let mut text = format!("{queue}: {name}, {state}\n  {}\n", why.text);
     if let Some(fix) = fix {
         text += &format!("  try: {fix}\n");
     }

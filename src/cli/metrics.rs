@@ -16,7 +16,7 @@ use crate::export::http::{self, Limits, Page};
 use crate::export::metrics::{CONTENT_TYPE, Exporter};
 use crate::model::{Event, Link, Sink};
 use crate::postgres::{Backoff, ListenConfig, Listener};
-use crate::sampler::{Sampler, Setup, SlowSampler};
+use crate::sampler::{Setup, SlowSampler};
 use crate::tui::terminal;
 
 #[derive(Debug, Args)]
@@ -122,7 +122,7 @@ pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
     loop {
         let request = tokio::select! {
             () = &mut serve => break,
-            () = sample_and_listen(setup.clone(), endpoint.clone(), left.clone()) => break,
+            () = sample_and_listen(connect.clone(), setup.clone(), endpoint.clone(), left.clone()) => break,
             request = signals.next() => request,
         };
         match request {
@@ -173,17 +173,23 @@ async fn print_once(setup: Setup, endpoint: &Endpoint) -> Outcome {
 }
 
 /// Samples and listens until stopped. Waits for the database if it isn't there yet.
-async fn sample_and_listen(setup: Setup, endpoint: Arc<Endpoint>, stop: watch::Receiver<bool>) {
+async fn sample_and_listen(
+    connect: Connect,
+    setup: Setup,
+    endpoint: Arc<Endpoint>,
+    stop: watch::Receiver<bool>,
+) {
     let sink: Arc<dyn Sink> = endpoint;
     let mut backoff = Backoff::default();
     let mut last_error = None;
     let sampler = loop {
-        match Sampler::connect(setup.clone()).await.map_err(Failure::from) {
+        match super::open_sampler(&setup).await {
             Ok(sampler) => break sampler,
-            Err(Failure { line, .. }) => {
-                if last_error.as_ref() != Some(&line) {
+            Err(failure) => {
+                if last_error.as_ref() != Some(&failure.line) {
+                    last_error = Some(failure.line.clone());
+                    let line = super::first_contact::explain(&connect, failure).await.in_one_line();
                     print_err(format_args!("pgwake: {line}; trying again"));
-                    last_error = Some(line);
                 }
                 tokio::time::sleep(backoff.next_pause()).await;
             }

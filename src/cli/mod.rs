@@ -11,6 +11,7 @@ mod drill;
 mod enqueue;
 pub mod event_loop;
 mod failures;
+mod first_contact;
 mod handler;
 mod intents;
 mod job;
@@ -31,6 +32,7 @@ mod settings;
 mod signals;
 mod source;
 mod status;
+mod table_guide;
 mod tour;
 mod trust;
 mod watched;
@@ -60,6 +62,10 @@ pub struct Failure {
     line: String,
     /// Set if the command refused to read a table because its owner isn't trusted. The user may then trust the owner.
     untrusted: Option<UntrustedOwner>,
+    /// Set if the command found no queue in this database, so that pgwake can say what it has instead.
+    no_queue_in: Option<Box<Conninfo>>,
+    /// What to try.
+    notes: Vec<String>,
 }
 
 impl Failure {
@@ -69,17 +75,23 @@ impl Failure {
         let mut causes =
             std::iter::successors(Some(why.as_ref() as &(dyn Error + 'static)), |e| (**e).source());
         let untrusted = causes.find_map(|error| error.downcast_ref::<UntrustedOwner>().cloned());
-        Self { code: 1, line: why.to_string(), untrusted }
+        Self { code: 1, untrusted, ..Self::usage(why) }
     }
 
     /// Ends the program with this code and prints nothing more.
     fn already_reported(code: u8) -> Self {
-        Self { code, line: String::new(), untrusted: None }
+        Self { code, ..Self::usage("") }
     }
 
     /// Wrong usage, or no terminal: exit code 2.
     pub fn usage(why: impl ToString) -> Self {
-        Self { code: 2, line: why.to_string(), untrusted: None }
+        Self { code: 2, line: why.to_string(), untrusted: None, no_queue_in: None, notes: Vec::new() }
+    }
+
+    /// The failure to open the queues of a database.
+    fn of_opening(error: QueueError, conninfo: &Conninfo) -> Self {
+        let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
+        Self { no_queue_in, ..Self::failed(error) }
     }
 }
 
@@ -109,7 +121,7 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if !failure.line.is_empty() {
-                print_err(format_args!("pgwake: {}", failure.line));
+                print_err(format_args!("pgwake: {}", failure.for_standard_error()));
             }
             ExitCode::from(failure.code)
         }
@@ -118,6 +130,16 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> Outcome {
     logging::start();
+    let connect = cli.connect.clone();
+    match run_command(cli) {
+        Err(failure) if failure.no_queue_in.is_some() => {
+            Err(run_to_end(first_contact::explain(&connect, failure))?)
+        }
+        outcome => outcome,
+    }
+}
+
+fn run_command(cli: Cli) -> Outcome {
     let connect = &cli.connect;
     match cli.command {
         None => dashboard::run(connect, cli.conninfo, &cli.dashboard),
@@ -219,7 +241,8 @@ fn read_only_target(target: &Target) -> String {
 /// The profiles named by `--profile` or the target. Defaults to all known profiles, opened only if their table exists.
 fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>, Failure> {
     let of_target = settings::find_target(connect, text)?.map(|t| t.profiles).unwrap_or_default();
-    let asked = if connect.profile.is_empty() { &of_target } else { &connect.profile };
+    let asked =
+        if connect.profile.is_empty() && connect.table.is_empty() { &of_target } else { &connect.profile };
     let known = known_profiles(connect)?;
     let mut found: Vec<Profile> = asked
         .iter()
@@ -228,6 +251,7 @@ fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>
             None => load_profile(name),
         })
         .collect::<Result<_, _>>()?;
+    found.extend(connect.table.iter().map(|table| Profile::to_guess(table)));
     if found.is_empty() {
         found = known;
     } else {
@@ -270,7 +294,8 @@ fn known_profiles(connect: &Connect) -> Result<Vec<Profile>, Failure> {
         let own = load_profile(&path.display().to_string())?;
         match known.iter_mut().find(|p| p.name == own.name) {
             Some(place) => *place = own,
-            None => known.push(own),
+            // A table goes to the first profile that fits, and a file may be older than a built-in profile.
+            None => known.insert(known.iter().take_while(|known| !known.is_newly_known).count(), own),
         }
     }
     for profile in &mut known {
@@ -304,19 +329,28 @@ fn sampler_setup(connect: &Connect, text: Option<String>) -> Result<sampler::Set
         thresholds: settings.thresholds,
         limits: settings.limits,
         read_only: None,
+        live_profiles: None,
     })
 }
 
 async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
-    let sampler = Sampler::connect(setup.clone()).await;
-    if matches!(sampler, Err(QueueError::NoQueue(_) | QueueError::Problem { .. }))
-        && let Ok(session) = Session::connect(&setup.conninfo, Purpose::Stats).await
-    {
-        print_warnings(&queue::release_warnings(&session, &setup.profiles).await);
-    }
-    let sampler = sampler?;
+    let sampler = open_sampler(&setup).await?;
     print_warnings(&sampler.left_out());
     Ok(sampler)
+}
+
+async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Failure> {
+    let error = match Sampler::connect(setup.clone()).await {
+        Ok(sampler) => return Ok(sampler),
+        Err(error) => error,
+    };
+    let mut notes = Vec::new();
+    if matches!(error, QueueError::Problem { .. })
+        && let Ok(session) = Session::connect(&setup.conninfo, Purpose::Stats).await
+    {
+        notes = queue::release_warnings(&session, &setup.profiles).await;
+    }
+    Err(Failure { notes, ..Failure::of_opening(error, &setup.conninfo) })
 }
 
 /// Opens the queues of these profiles. Fails if there are none.
@@ -326,12 +360,15 @@ async fn open_queues(
     profiles: &[Profile],
 ) -> Result<Vec<Queue>, Failure> {
     let found = queue::find_queues(session, profiles, &[]).await;
-    print_warnings(&queue::release_warnings(session, profiles).await);
+    // If there's no queue, the failure names such releases.
+    if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
+        print_warnings(&queue::release_warnings(session, profiles).await);
+    }
     let queue::Found { queues, listing } = found?;
     print_warnings(&session.left_out());
     print_warnings(crate::model::describe_unlisted(listing.unlisted).as_slice());
     if queues.is_empty() {
-        Err(Failure::failed(QueueError::NoQueue(crate::text::clean(&conninfo.dbname))))
+        Err(Failure::of_opening(QueueError::NoQueue(crate::text::clean(&conninfo.dbname)), conninfo))
     } else {
         Ok(queues)
     }

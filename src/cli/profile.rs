@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use clap::{Args, ValueEnum};
 
 use super::{
-    Connect, Failure, Outcome, choose_profiles, known_profiles, open_queues, print, print_err,
-    resolve_conninfo,
+    Connect, Failure, Outcome, choose_profiles, first_contact, known_profiles, open_queues, print,
+    print_err, resolve_conninfo, settings,
 };
 use crate::model::JobAction;
 use crate::postgres::{Purpose, Session};
 use crate::queue::profile::{BUILTIN, Profile};
 use crate::queue::{self, CheckedStatement, Queue};
-use crate::text::clean;
+use crate::text::{clean, counted, quote_shell};
 
 #[derive(Debug, Args)]
 pub struct ProfileArgs {
@@ -20,7 +20,7 @@ pub struct ProfileArgs {
     #[arg(value_name = "ACTION")]
     pub what: ProfileVerb,
     /// For show: a profile name. For check: names or files [default: every known profile whose table exists]. For suggest:
-    /// a table as in SQL, schema.table.
+    /// a table as in SQL, schema.table [default: list the tables that look like queues].
     #[arg(value_name = "NAME|FILE|TABLE")]
     pub of: Vec<String>,
     /// For check: also print every statement.
@@ -36,7 +36,7 @@ pub enum ProfileVerb {
     Show,
     /// Say whether a profile works here, which index it needs, and what pgwake can't show or do.
     Check,
-    /// Suggest a profile for a table, from its columns, constraints and statistics.
+    /// Suggest a profile for a table, from its columns, constraints and rows.
     Suggest,
 }
 
@@ -50,6 +50,7 @@ pub(super) async fn run(connect: &Connect, args: ProfileArgs) -> Outcome {
         ProfileVerb::List => Err(Failure::usage("profile list: takes no name")),
         ProfileVerb::Show => show(connect, &only_name("show: give one name")?),
         ProfileVerb::Check => check(connect, args.of, args.sql).await,
+        ProfileVerb::Suggest if args.of.is_empty() => list_candidates(connect).await,
         ProfileVerb::Suggest => {
             suggest(connect, &only_name("suggest: give one table, as schema.table")?).await
         }
@@ -57,19 +58,21 @@ pub(super) async fn run(connect: &Connect, args: ProfileArgs) -> Outcome {
 }
 
 fn offered_actions(p: &Profile) -> String {
-    let Some(library) = &p.library else { return "work, release, retry, give up, run now".to_owned() };
+    let Some(library) = &p.library else {
+        return format!("{}release, retry, give up, run now", if p.is_plain() { "work, " } else { "" });
+    };
     let offered = JobAction::ALL.into_iter().filter(|action| library.action(*action).is_offered());
     let offered: Vec<&str> = offered.map(JobAction::word).collect();
     if offered.is_empty() { "watch only".to_owned() } else { offered.join(", ") }
 }
 
 fn list(known: &[Profile]) -> String {
-    let mut out = format!("{:<16} {:<16} {:<22} {}\n", "profile", "library", "table", "actions");
+    let mut out = format!("{:<20} {:<17} {:<22} {}\n", "profile", "library", "table", "actions");
     for p in known {
         let table = if p.schema.is_empty() { p.table.clone() } else { format!("{}.{}", p.schema, p.table) };
         let library = p.library_name().unwrap_or("-");
         out.push_str(&format!(
-            "{:<16} {library:<16} {:<22} {}\n",
+            "{:<20} {library:<17} {:<22} {}\n",
             p.name,
             clean(&table),
             offered_actions(p)
@@ -101,19 +104,44 @@ async fn check(connect: &Connect, named: Vec<String>, with_sql: bool) -> Outcome
     connect.profile.extend(named);
     let conninfo = resolve_conninfo(&connect, None, None)?;
     let session = Session::connect(&conninfo, Purpose::Stats).await?;
-    let queues = open_queues(&conninfo, &session, &choose_profiles(&connect, None)?).await?;
+    let profiles = choose_profiles(&connect, None)?;
+    report_mistakes(&session, &profiles).await?;
+    let queues = open_queues(&conninfo, &session, &profiles).await?;
     let mut is_refused = false;
     for queue in &queues {
         let statements = queue.check(&session).await?;
         // Tolerate timeouts and missing privileges: another role may be allowed to change jobs.
         let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
         is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
-        print(&summary(queue, &statements))?;
+        print(&summary(queue, &statements, rows_in_no_state(&session, queue).await))?;
         if with_sql {
             print(&statement_texts(&statements))?;
         }
     }
     if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
+}
+
+/// Prints all that the named profiles get wrong about their tables, and fails if there's anything.
+async fn report_mistakes(session: &Session, profiles: &[Profile]) -> Outcome {
+    let mut found = 0;
+    for profile in profiles.iter().filter(|profile| !profile.optional) {
+        let mistakes = queue::find_mistakes(session, profile).await?;
+        found += mistakes.len() as u64;
+        if !mistakes.is_empty() {
+            let lines: String = mistakes.iter().map(|text| format!("  ✖ {text}\n")).collect();
+            print(&format!("{}  {}\n{lines}", profile.name, clean(&profile.relation())))?;
+        }
+    }
+    if found == 0 {
+        Ok(())
+    } else {
+        Err(Failure::failed(format!("{} in the profile", counted(found, "mistake"))))
+    }
+}
+
+async fn rows_in_no_state(session: &Session, queue: &Queue) -> Option<String> {
+    let others = queue.other_states(session, &queue.plan_activity(session).await.ok()?).await.ok()??;
+    (!others.words.is_empty()).then(|| others.describe())
 }
 
 /// Lists everything that pgwake can't show or do with this queue, with reasons.
@@ -126,38 +154,57 @@ fn limits(queue: &Queue) -> Vec<String> {
     let refusals = JobAction::ALL.into_iter().filter_map(|a| queue.action_refusal(a));
     out.extend(refusals.map(|why| why.strip_prefix("cannot ").unwrap_or(&why).to_owned()));
     if !queue.profile().has_lease() {
-        out.push("work: only the workers of the library can claim these jobs".to_owned());
+        out.push(match queue.profile().is_of_application() {
+            true => "work: pgwake's workers need fencing, a state column, a lease, and times in their zone"
+                .to_owned(),
+            false => "work: only the workers of the library can claim these jobs".to_owned(),
+        });
     }
     out.extend(queue.profile().library.iter().flat_map(|l| l.limits.clone()));
     out.iter().map(|line| clean(line)).collect()
 }
 
 /// Formats the verdict, the indexes to add, and the features that this queue doesn't support.
-fn summary(queue: &Queue, statements: &[CheckedStatement]) -> String {
+fn summary(queue: &Queue, statements: &[CheckedStatement], in_no_state: Option<String>) -> String {
     let p = queue.profile();
     let refused = statements.iter().filter_map(|s| s.trouble.as_ref().map(|why| (&s.name, why)));
     let refused: Vec<String> =
         refused.map(|(name, why)| format!("  ✖ {name} doesn't work: {why}\n")).collect();
     let slow: Vec<&str> = statements.iter().filter(|s| s.flaw.is_some()).map(|s| s.name.as_str()).collect();
-    let indexes: BTreeSet<&str> = queue
+    let mut indexes: BTreeSet<&str> = queue
         .missing_figures()
         .unindexed()
         .filter_map(|(_, why)| why.split_once("; add: "))
         .map(|(_, sql)| sql)
         .collect();
     let mut out = format!("{}  {}\n{}", queue.name(), clean(&p.relation()), refused.concat());
+    out.extend(
+        in_no_state
+            .iter()
+            .map(|rows| format!("  ▲ rows in no state: {rows}; add their words to [states]\n")),
+    );
+    let scans = statements.iter().any(|s| s.pass && s.scans_table);
+    if refused.is_empty() && slow.is_empty() && indexes.is_empty() && in_no_state.is_none() {
+        let by_index = if scans { "" } else { ", and finds its rows through an index" };
+        out += &format!("  ✔ works here: every statement is accepted{by_index}\n");
+    }
     if !slow.is_empty() {
         out += &format!("  ▲ without an index, these would read too much: {}\n", slow.join(", "));
+    } else if scans {
+        out += "  ▲ some figures read the whole table, which is fine only while it's small\n";
+    }
+    if indexes.is_empty() && (scans || !slow.is_empty()) {
+        indexes.extend(queue.suggested_indexes());
     }
     out.extend(indexes.iter().map(|sql| format!("    add: {}\n", clean(sql))));
-    if refused.is_empty() && slow.is_empty() && indexes.is_empty() {
-        out += "  ✔ works here: every statement is accepted, and finds its rows through an index\n";
-    }
-    if let Some(library) = p.library_name() {
+    if let Some(library) = p.library_name().filter(|_| !p.is_of_application()) {
         out += &format!("  library   {library}\n");
     }
     let channel = queue.channel().map_or_else(|| "none, so there are no wake-ups".to_owned(), clean);
-    out += &format!("  channel   {channel}\n  fencing   {}\n", p.fencing.verdict());
+    out += &format!(
+        "  channel   {channel}\n  fencing   {}\n",
+        clean(p.late_result().filter(|_| p.is_of_application()).unwrap_or(p.fencing.verdict()))
+    );
     out.extend(limits(queue).iter().map(|line| format!("  cannot    {line}\n")));
     out
 }
@@ -178,12 +225,41 @@ fn statement_texts(statements: &[CheckedStatement]) -> String {
     out
 }
 
+async fn list_candidates(connect: &Connect) -> Outcome {
+    let conninfo = resolve_conninfo(connect, None, None)?;
+    let (session, profiles) = (first_contact::connect(&conninfo).await?, known_profiles(connect)?);
+    let known = queue::open_all(&session, &profiles).await.unwrap_or_default();
+    let found = first_contact::find_tables(&session, &known, &profiles).await?;
+    let options = settings::same_database(connect, &conninfo, &conninfo.dbname);
+    let mut out = String::new();
+    for draft in &found.drafts {
+        let verdict =
+            draft.doubt().map_or("looks like a queue".to_owned(), |doubt| format!("doubtful: {doubt}"));
+        let table = draft.table();
+        out += &format!("{table}  {verdict}\n  pgwake profile suggest{options} {}\n", quote_shell(&table));
+    }
+    out.extend(found.unread.iter().map(|(table, why)| format!("{table}  can't be read: {why}\n")));
+    if out.is_empty() {
+        let database = clean(&conninfo.dbname);
+        return Err(Failure::failed(format!(
+            "no table without a profile looks like a queue in database {database}"
+        )));
+    }
+    out.extend(found.is_cut.then_some("more tables look like queues; name one\n"));
+    print(&out)
+}
+
 async fn suggest(connect: &Connect, table: &str) -> Outcome {
-    let session = Session::connect(&resolve_conninfo(connect, None, None)?, Purpose::Stats).await?;
+    let conninfo = resolve_conninfo(connect, None, None)?;
+    let session = first_contact::connect(&conninfo).await?;
+    let check = format!(
+        "pgwake profile check{} FILE",
+        settings::same_database(connect, &conninfo, &conninfo.dbname)
+    );
     let shown = clean(table);
     let shape = queue::read_table_shape(&session, table)
         .await
-        .map_err(|e| Failure::failed(format!("{shown}: {e}")))?;
+        .map_err(|e| Failure { line: format!("{shown}: {e}"), ..Failure::failed(e) })?;
     let Some(shape) = shape else {
         return Err(Failure::failed(format!(
             "there is no table {shown} in this database; write it as in SQL: schema.table, with \"quotes\" if needed"
@@ -193,10 +269,10 @@ async fn suggest(connect: &Connect, table: &str) -> Outcome {
     print(&suggestion.toml)?;
     if !suggestion.missing.is_empty() {
         return Err(Failure::failed(format!(
-            "{shown}: fill in the missing parts ({}), then run: pgwake profile check FILE",
+            "{shown}: fill in the missing parts ({}), then run: {check}",
             suggestion.missing.join("; ")
         )));
     }
-    print_err("pgwake: check every line, save them in a file, then run: pgwake profile check FILE");
+    print_err(format_args!("pgwake: check every line, save them in a file, then run: {check}"));
     Ok(())
 }

@@ -9,7 +9,7 @@ use etcetera::BaseStrategy;
 use super::event_loop::{Appearance, ScreenOptions};
 use super::{Connect, Failure, Outcome};
 use crate::config::{Settings, Target, others_may_change};
-use crate::postgres::{Setting, Source};
+use crate::postgres::{Conninfo, Setting, Source};
 use crate::queue::profile::Profile;
 use crate::text::{clean, quote_conninfo, quote_shell};
 use crate::tui::Themes;
@@ -20,6 +20,13 @@ pub(super) struct LoadedSettings {
     /// The configuration file, even if it doesn't exist.
     pub path: Option<PathBuf>,
     pub exists: bool,
+}
+
+impl LoadedSettings {
+    /// A folder next to the configuration file.
+    pub(super) fn folder(&self, name: &str) -> Option<PathBuf> {
+        self.path.as_ref().map(|path| path.with_file_name(name))
+    }
 }
 
 fn variable(name: &str) -> Option<String> {
@@ -121,8 +128,11 @@ pub(super) fn profile_files(connect: &Connect) -> Result<Vec<PathBuf>, Failure> 
 
 /// The `.toml` files in a folder next to the configuration file, sorted by name. Empty if the folder doesn't exist.
 fn toml_files(found: &LoadedSettings, folder: &str) -> Vec<PathBuf> {
-    let folder = found.path.as_ref().map(|path| path.with_file_name(folder));
-    let entries = folder.and_then(|folder| std::fs::read_dir(folder).ok()).into_iter().flatten();
+    found.folder(folder).map(|folder| toml_files_in(&folder)).unwrap_or_default()
+}
+
+pub(super) fn toml_files_in(folder: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(folder).into_iter().flatten();
     let mut files: Vec<PathBuf> = entries.filter_map(|e| e.ok().map(|e| e.path())).collect();
     files.sort();
     files.retain(|p| p.extension().is_some_and(|e| e == "toml"));
@@ -173,23 +183,50 @@ pub(super) fn same_queue(connect: &Connect, settings: &[Setting], queue: &str) -
     // `river:shop` names one of the tables of profile `river`. User-created queues have no named profile.
     let of_name = queue.split(':').next().filter(|name| Profile::find(name).is_ok());
     let profile = given_profile.or(of_name);
+    let shown = queue;
     let queue = connect.queue.as_deref().or(Some(queue).filter(|_| profile.is_none()));
     let target = connect.dbname.as_deref().filter(|text| text.starts_with('@'));
+    let dbname = target.map_or_else(|| conninfo_text(settings), str::to_owned);
+    let choice = match connect.table.iter().find(|table| clean(table) == shown) {
+        Some(table) => as_options([("--table", Some(table.as_str()))]),
+        None => as_options([("--profile", profile), ("--queue", queue)]),
+    };
+    choice + &same_server(connect, &dbname)
+}
+
+/// Rebuilds the user's options, so that a suggested command reaches this database of the same server. Omits passwords.
+pub(super) fn same_database(connect: &Connect, conninfo: &Conninfo, database: &str) -> String {
+    let others: Vec<Setting> =
+        conninfo.settings().iter().filter(|s| s.keyword != "dbname").cloned().collect();
+    let (server, database) = (conninfo_text(&others), clean(database));
+    let is_plain = server.is_empty() && !database.contains(['=', '@', ':']);
+    let text = format!("{server} dbname={}", quote_conninfo(&database));
+    same_server(connect, if is_plain { &database } else { text.trim_start() })
+}
+
+/// The settings that came from a connection string.
+fn conninfo_text(settings: &[Setting]) -> String {
     let of_text = settings.iter().filter(|s| s.source == Source::Conninfo && !s.is_secret());
-    let text: Vec<String> =
-        of_text.map(|s| format!("{}={}", s.keyword, quote_conninfo(&s.value))).collect();
-    let dbname = target.map_or_else(|| text.join(" "), str::to_owned);
+    of_text.map(|s| format!("{}={}", s.keyword, quote_conninfo(&s.value))).collect::<Vec<_>>().join(" ")
+}
+
+fn same_server(connect: &Connect, dbname: &str) -> String {
     let config = connect.config.as_ref().map(|path| path.display().to_string());
     let options = [
-        ("--profile", profile),
-        ("--queue", queue),
         ("--config", config.as_deref()),
         ("-h", connect.host.as_deref()),
         ("-p", connect.port.as_deref()),
         ("-U", connect.user.as_deref()),
-        ("-d", Some(dbname.as_str()).filter(|text| !text.is_empty())),
+        ("-d", Some(dbname).filter(|text| !text.is_empty())),
     ];
-    let trusted = connect.trust.iter().map(|owner| ("--trust", Some(owner.as_str())));
-    let given = options.into_iter().chain(trusted);
-    given.filter_map(|(name, value)| Some(format!(" {name} {}", quote_shell(value?)))).collect()
+    as_options(
+        options.into_iter().chain(connect.trust.iter().map(|owner| ("--trust", Some(owner.as_str())))),
+    )
+}
+
+fn as_options<'a>(options: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> String {
+    options
+        .into_iter()
+        .filter_map(|(name, value)| Some(format!(" {name} {}", quote_shell(value?))))
+        .collect()
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use tokio::time::sleep;
 
 use super::watched::Watched;
-use super::{Connect, Outcome, print_to_reader, sampler_setup};
+use super::{Connect, Outcome, first_contact, print_to_reader, sampler_setup};
 use crate::text::parse_time;
 use crate::{export, queue};
 
@@ -32,7 +32,14 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
     let mut setup = sampler_setup(connect, args.conninfo)?;
     setup.sampling.interval = args.interval;
     let backlog_interval = setup.sampling.slow_interval;
-    let (mut watched, mut slow) = Watched::in_full(connect, setup).await?;
+    let mut mentions_others = first_contact::is_search(connect, &setup.profiles) && !args.json;
+    let (mut watched, mut slow) = match Box::pin(Watched::in_full(connect, setup.clone())).await {
+        Ok(opened) => opened,
+        Err(failure) => {
+            first_contact::add_guesses(connect, &mut setup, failure).await?;
+            Box::pin(Watched::in_full(connect, setup.clone())).await?
+        }
+    };
     let mut last_backlog = Instant::now();
     let mut last_types = last_backlog;
     loop {
@@ -44,7 +51,11 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
         } else {
             export::status_text(server, samples, tracker)
         };
-        if !print_to_reader(&format!("{}\n", text.trim_end()))? || !args.watch {
+        let is_read = print_to_reader(&format!("{}\n", text.trim_end()))?;
+        if is_read && std::mem::take(&mut mentions_others) {
+            Box::pin(first_contact::mention_others(connect, &setup, watched.sampler.queues())).await;
+        }
+        if !is_read || !args.watch {
             return Ok(());
         }
         let longest = watched.samples.iter().map(|s| Duration::from_millis(s.cost.effective_ms)).max();

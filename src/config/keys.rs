@@ -33,6 +33,7 @@ pub enum Action {
     SampleFaster,
     SampleSlower,
     NextQueue,
+    Table,
     Worker,
     Job(JobAction),
     ReleaseExpired,
@@ -327,6 +328,12 @@ pub const KEYS: &[Binding] = &[
         "pause or resume the producers (demo only)",
     ),
     everywhere(Action::NextQueue, &[Key::Char('p')], ("next queue", 6), "switch to another queue"),
+    everywhere(
+        Action::Table,
+        &[Key::Char('e')],
+        ("how it's read", 1),
+        "show how pgwake reads this table, and save that as a profile",
+    ),
     everywhere(
         Action::Filter,
         &[Key::Char('/')],

@@ -76,7 +76,7 @@ impl<'a> Facts<'a> {
     /// Ready jobs and expired leases, which a worker would claim now.
     pub(super) fn due(&self) -> Option<u64> {
         let c = &self.sample.counts;
-        let expired = *c.expired.current()?;
+        let expired = self.expired()?;
         let is_paused = !self.pauses().is_empty() && self.sample.leases.is_current();
         Some(c.ready.current()? + if is_paused { self.expired_leases().count() as u64 } else { expired })
     }
@@ -111,10 +111,16 @@ impl<'a> Facts<'a> {
     /// Number of unexpired leases, excluding leases of workers known to be dead.
     pub(super) fn at_work(&self) -> Option<u64> {
         let c = &self.sample.counts;
-        let live = c.running.current()?.saturating_sub(*c.expired.current()?);
+        let live = c.running.current()?.saturating_sub(self.expired()?);
         let holders = self.sample.holders.current().into_iter().flatten();
         let of_gone: u64 = holders.filter(|h| self.is_gone(&h.name)).map(|h| h.held - h.expired).sum();
         Some(live.saturating_sub(of_gone))
+    }
+
+    /// Leases that are known to have expired. A lease without an end never is.
+    fn expired(&self) -> Option<u64> {
+        let s = self.sample;
+        s.counts.expired.current().copied().or(s.ways.lacks_lease_ends.then_some(0))
     }
 
     /// Whether jobs can't be claimed because of a lock or a read-only server.

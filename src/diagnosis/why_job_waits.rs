@@ -60,6 +60,11 @@ impl Why {
 
 /// Explains why a job doesn't run, or says that it does.
 pub fn explain(job: &JobFacts, facts: Facts<'_>) -> Why {
+    let why = find_reason(job, facts);
+    Why { action: why.action.filter(|action| !facts.sample.ways.refused.contains(action)), ..why }
+}
+
+fn find_reason(job: &JobFacts, facts: Facts<'_>) -> Why {
     let mut why = explain_state(job, facts);
     let is_open = matches!(job.row.state, Some(JobState::Ready | JobState::Scheduled | JobState::Running));
     let has_failed =
@@ -150,8 +155,8 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
             if facts.rescuer() == Some(Rescuer::Claim) { why } else { why.helps(JobAction::Release) }
         }
         (left, Some(death)) => {
-            let ends =
-                left.map_or_else(|| "never expires".to_owned(), |left| format!("expires in {}", age(left)));
+            let ends = left
+                .map_or_else(|| "has no known end".to_owned(), |left| format!("expires in {}", age(left)));
             because("worker-gone", format!("{}, and its lease {ends}", death.describe(holder)))
                 .helps(JobAction::Release)
         }
@@ -305,7 +310,7 @@ pub fn history(
         format!("{}, {distance}", clock(at))
     };
     let waits = matches!(row.state, Some(JobState::Ready | JobState::Scheduled));
-    let due = waits.then(|| row.due.map_or_else(|| "never, its time is infinite".to_owned(), when));
+    let due = waits.then(|| row.due.map_or_else(|| "unknown, or infinite".to_owned(), when));
     let lease = |at| format!(", lease until {}", when(at));
     let worker =
         row.holder.as_ref().map(|name| name.clone() + &job.expires.map_or_else(String::new, lease));

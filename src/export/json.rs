@@ -4,7 +4,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
-use crate::model::{Backlog, Lease, LibraryWorker, Reading, Sample, ScanReason, Server, WorkerRow};
+use crate::model::{
+    Backlog, Lease, LibraryWorker, OtherStates, Quality, Reading, Sample, ScanReason, Server, WorkerRow,
+};
 
 /// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
 /// have observed all samples so far, because an alert fires only after its condition has lasted long enough.
@@ -33,6 +35,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
     let mut out = json!({
         "queue": s.queue,
         "relation": properties.map(|f| &f.relation),
+        "guessed": properties.is_some_and(|f| f.is_guessed),
         "channel": properties.and_then(|f| f.channel.as_ref()),
         "channels": properties.map(|f| f.all_channels().collect::<Vec<_>>()),
         "taken_at": s.taken_at,
@@ -67,6 +70,16 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         let workers =
             s.library_workers.map(|all| all.iter().map(|w| library_worker(w, s)).collect::<Vec<_>>());
         out["library_workers"] = reading(&workers);
+    }
+    if !s.activity.other_states.is_unread() {
+        let rows = |others: &OtherStates| {
+            let rows = others.words.iter().map(|other| (other.word.clone(), json!(other.jobs)));
+            rows.collect::<serde_json::Map<_, _>>()
+        };
+        out["other_states"] = reading(&s.activity.other_states.map(rows));
+        if s.activity.other_states.value().is_some_and(|others| others.more) {
+            out["other_states"]["quality"] = json!(Quality::AtLeast);
+        }
     }
     for (state, jobs) in s.counts.optional() {
         out[state.word()] = reading(jobs);

@@ -39,7 +39,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let share =
             |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "no attempts".to_owned(), percent));
         let found = tracker.diagnose(s);
-        let _ = writeln!(out, "\n{}: {}", s.queue, found.headline.to_uppercase());
+        let is_guessed = server.queues.iter().any(|queue| queue.name == s.queue && queue.is_guessed);
+        let guessed = if is_guessed { " (guessed, watching only)" } else { "" };
+        let _ = writeln!(out, "\n{}{guessed}: {}", s.queue, found.headline.to_uppercase());
         let _ = writeln!(out, "  {}", found.detail);
         let _ = writeln!(out, "  at {}", s.taken_at.format("%Y-%m-%d %H:%M:%S UTC"));
         let flow = |r: &Reading<f64>, of| figure(r, |r| rate(tracker.rate(s, of).unwrap_or(*r)));
@@ -145,6 +147,7 @@ pub fn leases(samples: &[Sample]) -> String {
         );
         for l in leases {
             let expiry = match l.expires {
+                None if s.ways.lacks_lease_ends => "-".to_owned(),
                 None => "never".to_owned(),
                 Some(e) => {
                     let left = (e - s.taken_at).as_seconds_f64();

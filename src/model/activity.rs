@@ -5,7 +5,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::Reading;
+use super::{OtherStates, Reading};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -19,6 +19,8 @@ pub struct Activity {
     pub repeats: Reading<Repeats>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub overdue: Reading<Overdue>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub other_states: Reading<OtherStates>,
     /// Jobs per second that became due lately and are still ready. Read only while there's a backlog.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub became_due: Reading<f64>,

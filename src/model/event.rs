@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Backlog, BudgetState, ClaimOutcome, Ended, Guide, JobDetail, JobList, Moments, Preview, Sample,
-    ScanReason, Server,
+    ScanReason, Server, TableEvent,
 };
 
 /// Why a session ended or couldn't start.
@@ -222,8 +222,24 @@ pub enum Event {
     /// A demo lesson or fault started or made progress.
     Guide(Guide),
     Note(Note),
+    #[doc(hidden)]
+    Table(TableEvent),
+    /// The dashboard's worker has a handler now.
+    #[doc(hidden)]
+    Handler(FoundHandler),
     /// The plan of a claim. Only old recordings have it.
     Plan(serde_json::Value),
+}
+
+/// A handler that the configuration file names.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct FoundHandler {
+    pub name: String,
+    /// Its arguments may be secret, so recordings leave it out.
+    #[serde(skip)]
+    pub runs: Option<String>,
+    #[serde(skip)]
+    pub queues: Vec<String>,
 }
 
 /// An event with the time it arrived, as in a recording.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, JobQuery, Lesson, Operation, Preview, text_enum};
+use super::{Fault, JobQuery, Lesson, Operation, Preview, TableIntent, text_enum};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Intent {
@@ -42,6 +42,9 @@ pub enum Intent {
     Show {
         queue: Option<String>,
     },
+    /// Read the configuration file again, which may name a handler by now.
+    FindHandler,
+    Table(TableIntent),
     Fault(Fault),
     /// Run a demo lesson. `None` ends the lesson and resumes the producers.
     Lesson(Option<Lesson>),

@@ -21,6 +21,7 @@ mod sample;
 mod server;
 mod session;
 mod step;
+mod table_reading;
 mod text_enum;
 mod ways;
 mod worker;
@@ -61,6 +62,8 @@ pub use server::*;
 pub use session::*;
 #[doc(hidden)]
 pub use step::*;
+#[doc(hidden)]
+pub use table_reading::*;
 pub(crate) use text_enum::text_enum;
 #[doc(hidden)]
 pub use ways::*;

@@ -30,7 +30,7 @@ text_enum! {
 }
 
 /// A queue. Older recordings lack the fields with defaults.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct QueueFacts {
     pub name: String,
     /// Schema and table, quoted.
@@ -41,6 +41,12 @@ pub struct QueueFacts {
     pub channels: Vec<String>,
     /// The library that owns the table. `None` for tables that pgwake's worker can use.
     pub library: Option<String>,
+    /// Whether pgwake has guessed how to read the table.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guessed: bool,
+    /// Whether the channel is only a default, which nothing shows to be in use.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_channel_assumed: bool,
 }
 
 impl QueueFacts {

@@ -3,6 +3,8 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::JobAction;
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Ways {
@@ -13,6 +15,15 @@ pub struct Ways {
     pub always_wakes: bool,
     pub rescue: Option<Rescue>,
     pub mover: Option<Mover>,
+    /// Whether the table doesn't say when a lease ends.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_lease_ends: bool,
+    /// Whether it doesn't say when a job became due.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_due_times: bool,
+    /// The actions that the profile doesn't offer.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub refused: Vec<JobAction>,
     /// The limits that the user has set for this queue and its types.
     pub limits: Vec<Limits>,
 }

@@ -17,7 +17,7 @@ pub(super) fn late_result(queue: &Queue, action: JobAction) -> Option<String> {
         return None;
     }
     let profile = queue.profile();
-    let own = profile.library.as_ref().and_then(|library| library.late_result.as_deref()).map(clean);
+    let own = profile.late_result().map(clean);
     own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
 }
 

@@ -6,7 +6,7 @@ use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, 
 use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, Queue, QueueError};
-use crate::text::{age, ago, attempts, clean, clean_block, count, counted};
+use crate::text::{age, ago, attempts, clean, clean_block, count, counted, job_name};
 
 const MAX_JOBS: i64 = 100_000;
 
@@ -142,7 +142,7 @@ async fn preview_job(
     let mut add = |name: &str, value: String| preview.facts.push((name.to_owned(), value));
     if facts.row.state == Some(JobState::Running) {
         let expiry = match facts.expires.map(since) {
-            None => "its lease never expires".to_owned(),
+            None => "its lease has no known end".to_owned(),
             Some(over) if over >= 0.0 => format!("lease expired {}", ago(over)),
             Some(left) => format!("lease expires in {}", age(-left)),
         };
@@ -163,8 +163,9 @@ async fn preview_job(
     preview.refusal = action.refusal(facts.row.state);
     if action == JobAction::Release && facts.expires.is_none_or(|at| at > now) {
         let worker = facts.row.holder.as_deref().unwrap_or("a worker");
+        let lease = if facts.expires.is_some() { "hasn't expired" } else { "has no known end" };
         preview.warnings.push(format!(
-            "This lease hasn't expired: {worker} may be running the job right now, and then it runs twice."
+            "This lease {lease}: {worker} may be running the job right now, and then it runs twice."
         ));
         preview.typed_confirmation = Some(("the job id".to_owned(), id.to_owned()));
     }
@@ -177,7 +178,7 @@ fn describe(facts: &JobFacts) -> String {
     let state = row.state.map_or(facts.status.as_str(), |state| state.word());
     let counted = row.attempts.map(|_| attempts(row.attempts, row.max_attempts, row.expiries));
     let attempts = counted.map_or_else(String::new, |counted| format!(", attempts {counted}"));
-    format!("job {} of type {}, {state}{attempts}", row.id, row.job_type)
+    format!("{}, {state}{attempts}", job_name(&row.id, &row.job_type))
 }
 
 async fn preview_matching(

@@ -82,6 +82,10 @@ impl Operator {
         Self { conninfo, profiles, read_only, reason, audit, sink, stopper: Stopper::default(), open: None }
     }
 
+    pub(crate) fn set_profiles(&mut self, profiles: Vec<Profile>) {
+        self.profiles = profiles;
+    }
+
     pub fn stopper(&self) -> Stopper {
         self.stopper.clone()
     }

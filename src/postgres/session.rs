@@ -49,6 +49,7 @@ pub struct Session {
     pub(super) pid: i32,
     pub(super) inbox: Arc<Inbox>,
     place: String,
+    purpose: Purpose,
     ended: watch::Receiver<Option<ErrorDetails>>,
     lock_timeouts: AtomicU32,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
@@ -77,6 +78,7 @@ impl Session {
             pid: 0,
             inbox,
             place,
+            purpose,
             ended,
             lock_timeouts: AtomicU32::new(0),
             plans: None,
@@ -144,6 +146,10 @@ impl Session {
         let row = row?;
         self.owner_check = row.field::<bool>(1)?.then(|| Box::new(OwnerCheck::new(trusted)));
         Ok(())
+    }
+
+    pub(crate) fn purpose(&self) -> Purpose {
+        self.purpose
     }
 
     /// Process id of the backend at the start of the session. A pooler may change the backend later.

@@ -4,9 +4,11 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
+use super::profile::NO_TIME;
 use super::{Queue, shown_id};
 use crate::model::{
-    Attempts, Blocked, HeldBack, Hindrance, Mover, Obstacle, Overdue, Repeater, Repeats, Unclaimable, Ways,
+    Attempts, Blocked, HeldBack, Hindrance, JobAction, Mover, Obstacle, Overdue, Repeater, Repeats,
+    Unclaimable, Ways,
 };
 use crate::postgres::{Error, Fields, Session};
 use crate::text::clean;
@@ -20,6 +22,8 @@ impl Queue {
     pub(crate) fn ways(&self) -> Ways {
         let library = &self.inner.library;
         let mover = library.mover.as_ref();
+        let is_refused =
+            |action: &JobAction| self.profile().is_guessed() || !library.action(*action).is_offered();
         Ways {
             library: self.profile().library_name().map(str::to_owned),
             is_foreign: self.profile().library.is_some() || self.profile().schema != "pgwake",
@@ -29,6 +33,9 @@ impl Queue {
                 rescue
             }),
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
+            lacks_lease_ends: library.lease.until == NO_TIME,
+            lacks_due_times: library.unknown_times.due.is_some(),
+            refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
             limits: Vec::new(),
         }
     }

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::Queue;
 use super::explain::{AS_MONITOR, flaw, relations, sizes, walk};
-use super::sql::{HeldBackSource, HistorySource};
+use super::sql::{HeldBackSource, HistorySource, OtherStatesSource};
 use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 
@@ -19,6 +19,7 @@ pub(crate) struct ActivityPlan {
     pub(super) better_history: Option<String>,
     pub(super) held_back: Choice<HeldBackSource>,
     pub(super) overdue: Choice<String>,
+    pub(super) other_states: Choice<OtherStatesSource>,
 }
 
 pub(super) type Choice<T> = Result<Option<T>, String>;
@@ -56,7 +57,20 @@ impl Queue {
             better_history,
             held_back: self.plan_held_back(session).await?,
             overdue: self.objection(session, trial).await?.map_or(Ok(overdue.cloned()), Err),
+            other_states: self.plan_other_states(session).await?,
         })
+    }
+
+    async fn plan_other_states(&self, session: &Session) -> Result<Choice<OtherStatesSource>, Error> {
+        let mut last = None;
+        for source in &self.inner.sql.activity.other_states {
+            let trial = Trial { sql: &source.statement, index: "", needs_order: false };
+            last = self.objection(session, Some(trial)).await?;
+            if last.is_none() {
+                return Ok(Ok(Some(source.clone())));
+            }
+        }
+        Ok(last.map_or(Ok(None), Err))
     }
 
     pub(super) async fn plan_held_back(&self, session: &Session) -> Result<Choice<HeldBackSource>, Error> {
@@ -94,7 +108,7 @@ impl Queue {
         let plan = &plan[0]["Plan"];
         let flaw = match needs_order && sorts(plan) {
             true => Some("it would sort the table".to_owned()),
-            false => flaw(plan, &sizes(session, &relations(plan)).await?),
+            false => flaw(plan, &sizes(session, &relations(plan)).await?, self.inner.library.scan_limit()),
         };
         let todo =
             self.inner.library.index.get(index).map_or_else(String::new, |sql| format!("; add: {sql}"));

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Queue;
-use super::explain::{AS_MONITOR, flaw, relations, sizes};
+use super::explain::{AS_MONITOR, flaw, relations, scans, sizes};
 use crate::postgres::{Error, Session};
 use crate::text::clean_block;
 
@@ -19,6 +19,8 @@ pub struct CheckedStatement {
     pub pass: bool,
     pub flaw: Option<String>,
     pub trouble: Option<String>,
+    /// Whether no index finds its rows, however small the table is.
+    pub scans_table: bool,
 }
 
 /// Type and value of each parameter, `{id}` for an id. `None`: the statement isn't explained.
@@ -82,12 +84,15 @@ impl Queue {
                 pass: PASS.contains(&name.as_str()),
                 flaw: None,
                 trouble: None,
+                scans_table: false,
                 name,
             };
             match self.explain(session, &checked.name, sql).await {
                 Ok(Some(plan)) => {
                     let plan = &plan[0]["Plan"];
-                    checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?);
+                    let small = self.profile().library.as_ref().and_then(|library| library.scan_limit());
+                    checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?, small);
+                    checked.scans_table = scans(plan, &self.profile().table);
                 }
                 Ok(None) => {}
                 Err(e) if e.is_session_lost() => return Err(e),
@@ -96,6 +101,15 @@ impl Queue {
             out.push(checked);
         }
         Ok(out)
+    }
+
+    /// The indexes that the profile suggests for its figures.
+    pub(crate) fn suggested_indexes(&self) -> impl Iterator<Item = &str> {
+        let library = &self.inner.library;
+        ["ready", "running", "failed"]
+            .into_iter()
+            .filter_map(|figure| library.index_for(figure))
+            .map(String::as_str)
     }
 
     async fn explain(&self, session: &Session, name: &str, sql: &str) -> Result<Option<Value>, Error> {

@@ -63,6 +63,18 @@ pub(crate) async fn list_queues(session: &Session, profiles: &[Profile]) -> Resu
     Listing::read(session, &or_builtin(profiles), &[]).await
 }
 
+/// The profiles of the newly known tables that a search has left out beside the `open` queues.
+pub(crate) async fn list_newly_known(
+    session: &Session,
+    profiles: &[Profile],
+    open: &[Queue],
+) -> Result<Vec<Profile>, Error> {
+    let found = Listing::read(session, profiles, &[]).await?.library_tables(profiles);
+    let is_open =
+        |profile: &Profile| open.iter().any(|queue| queue.profile().relation() == profile.relation());
+    Ok(found.into_iter().map(|table| table.profile).filter(|p| p.is_newly_known && !is_open(p)).collect())
+}
+
 fn or_builtin(profiles: &[Profile]) -> Cow<'_, [Profile]> {
     if !profiles.is_empty() {
         return profiles.into();
@@ -150,19 +162,31 @@ async fn open_existing(
     let kinds: Vec<(bool, bool)> = plain.iter().map(kind).collect();
     for (opened, (ours, is_other)) in open_each(session, plain).await.into_iter().zip(kinds) {
         match opened {
+            Ok(queue) if queue.inner.completed.has_other_words => {}
             Ok(queue) => queues.push(queue),
             Err(QueueError::Problem { problem, .. }) if problem.is_absent() || !ours => {}
             // A queue that somebody created later must not lock out roles that may only use the others.
             Err(e @ QueueError::Problem { .. }) if is_other => refused = refused.or(Some(e)),
             Err(e @ QueueError::Pg(Error::Untrusted(_))) => refused = refused.or(Some(e)),
+            // A saved profile may be meant for a table of this name in another database.
+            Err(QueueError::Pg(e)) if !ours && !e.is_session_lost() && e.trouble() != Trouble::TimedOut => {
+                refused = refused.or(Some(e.into()));
+            }
             Err(e) => return Err(e),
         }
     }
+    let is_default = |queue: &Queue| queue.profile().layout.as_ref().is_some_and(|l| l.channel_is_default);
+    let described: HashSet<String> =
+        queues.iter().filter(|q| !is_default(q)).map(|q| q.profile().relation()).collect();
+    queues.retain(|queue| !is_default(queue) || !described.contains(&queue.profile().relation()));
     if is_chosen && !queues.is_empty() {
         tables.clear();
     }
     let taken: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     tables.retain(|table| !taken.contains(&table.relation()));
+    if !queues.is_empty() || refused.is_some() || tables.iter().any(|table| !table.is_newly_known) {
+        tables.retain(|table| !table.is_newly_known);
+    }
     for opened in open_each(session, tables).await {
         match opened {
             Ok(queue) => queues.push(queue),

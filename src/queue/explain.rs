@@ -28,6 +28,13 @@ pub(super) fn walk(node: &Value, visit: &mut impl FnMut(&Value)) {
     }
 }
 
+/// Whether a plan reads this table without an index.
+pub(super) fn scans(plan: &Value, table: &str) -> bool {
+    let mut found = false;
+    walk(plan, &mut |node| found |= node["Node Type"] == "Seq Scan" && node["Relation Name"] == table);
+    found
+}
+
 pub(super) fn relations(plan: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     walk(plan, &mut |node| {
@@ -49,8 +56,10 @@ pub(super) async fn sizes(
     rows.iter().map(|r| Ok((r.field(0)?, r.field(1)?))).collect()
 }
 
-/// Says why a plan is too expensive: it reads a large table or sorts many rows.
-pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>) -> Option<String> {
+/// Says why a plan is too expensive: it reads a large table or sorts many rows. `small` is the number of rows
+/// that may be read whole, if it isn't the usual one.
+pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>, small: Option<u32>) -> Option<String> {
+    let small = small.map_or(SMALL, f64::from);
     let mut found = None;
     walk(plan, &mut |node| {
         if found.is_some() {
@@ -61,7 +70,7 @@ pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>) -> Option<String
         // A partial index may be much smaller than its table.
         let at = node["Index Name"].as_str().filter(|i| sizes.contains_key(*i)).unwrap_or(name);
         let rows = sizes.get(at).copied().unwrap_or(0.0);
-        let large = rows > SMALL;
+        let large = rows > small;
         let filters = node["Filter"].is_string();
         let narrows = node["Index Cond"].is_string();
         let table = || format!("{} (~{} rows)", clean(name), count(rows.max(0.0) as u64));
@@ -73,7 +82,7 @@ pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>) -> Option<String
             found = Some(format!("it would scan a whole index of {}", table()));
         } else if kind.ends_with("Sort") {
             let input = node["Plans"][0]["Plan Rows"].as_f64().unwrap_or(0.0);
-            if input > SMALL {
+            if input > small {
                 found = Some(format!("it would sort ~{} rows", count(input as u64)));
             }
         }
@@ -119,7 +128,7 @@ mod tests {
         ] {
             let mut node = json!({"Node Type": kind, "Relation Name": "jobs"});
             node.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-            let found = flaw(&json!({"Node Type": "Limit", "Plans": [node]}), &sizes);
+            let found = flaw(&json!({"Node Type": "Limit", "Plans": [node]}), &sizes, None);
             let is_expected = expected.map_or(found.is_none(), |e| found.iter().any(|f| f.contains(e)));
             assert!(is_expected, "{kind} {fields}: {found:?}");
         }

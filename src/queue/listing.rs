@@ -6,7 +6,7 @@ use tokio::try_join;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use super::profile::Profile;
+use super::profile::{Profile, all_builtin};
 use crate::model::MAX_QUEUES;
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
@@ -128,6 +128,23 @@ impl Listing {
         fall_back_to_older_releases(&mut found, profiles);
         found
     }
+}
+
+/// The built-in profile of a library's table, filled in. `None` if no library has such a table.
+pub(super) async fn find_library_table(
+    session: &Session,
+    schema: &str,
+    table: &str,
+) -> Result<Option<Profile>, Error> {
+    let mut profiles = all_builtin();
+    profiles.retain(|profile| profile.schema.is_empty() || profile.schema == schema);
+    profiles.iter_mut().for_each(|profile| profile.schema = schema.to_owned());
+    let listing = Listing { tables: list_tables(session, &profiles).await?.0, ..Listing::default() };
+    Ok(listing
+        .library_tables(&profiles)
+        .into_iter()
+        .map(|found| found.profile)
+        .find(|found| found.table == table))
 }
 
 /// Lists pgwake's user-defined queues, or only the chosen one. Also returns how many are beyond the limit.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::try_join_all;
 
 use super::explain::{AS_MONITOR, flaw, relations, sizes};
-use super::profile::Library;
+use super::profile::{Library, Profile, UnknownTimes};
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 
@@ -45,6 +45,16 @@ pub struct MissingFigures {
 }
 
 impl MissingFigures {
+    pub(super) fn of_plain(profile: &Profile) -> Self {
+        let no_end = (!profile.has_lease()).then(|| (Part::Expired, UnknownTimes::NO_LEASE_END.to_owned()));
+        Self { unknown: no_end.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Whether figures have become known, because the rows show their time zone by now.
+    pub(crate) fn knows_more_than(&self, other: &Self) -> bool {
+        self.unknown.len() < other.unknown.len()
+    }
+
     pub fn has(&self, figure: Part) -> bool {
         self.why(figure).is_some()
     }
@@ -101,6 +111,12 @@ pub(super) async fn find_missing(
     for (state, why) in &library.unknown {
         unknown.extend(figures_of(*state).iter().map(|figure| (*figure, why.clone())));
     }
+    let UnknownTimes { due, lease_end } = &library.unknown_times;
+    for (figure, why) in [(Part::Oldest, due), (Part::Next, due), (Part::Expired, lease_end)] {
+        if let Some(why) = why {
+            unknown.entry(figure).or_insert_with(|| why.clone());
+        }
+    }
     let trials = trials.iter().filter(|(figure, _)| !unknown.contains_key(figure));
     let plans = try_join_all(trials.map(async |(figure, sql)| {
         let plan = session.explain(AS_MONITOR, sql, &[("int8", LIMIT)]).await?;
@@ -118,7 +134,7 @@ pub(super) async fn find_missing(
     let sizes = sizes(session, &names).await?;
     let mut unindexed = BTreeMap::new();
     for (figure, plan) in plans {
-        if let Some(flaw) = flaw(&plan[0]["Plan"], &sizes) {
+        if let Some(flaw) = flaw(&plan[0]["Plan"], &sizes, library.scan_limit()) {
             let todo =
                 library.index_for(figure.key()).map_or_else(String::new, |sql| format!("; add: {sql}"));
             unindexed.insert(figure, format!("no index: {flaw}{todo}"));

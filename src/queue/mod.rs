@@ -9,6 +9,7 @@ mod attempts;
 mod check_plans;
 mod claim;
 mod claim_index;
+mod complete;
 mod detect;
 mod enqueue;
 mod evidence;
@@ -25,16 +26,19 @@ mod migrate;
 mod missing_indexes;
 mod old_jobs;
 mod open;
+mod other_states;
 mod pauses;
 mod postponed;
 pub mod profile;
 mod prune;
 mod read;
+mod recognize;
 mod releases;
 mod scratch;
+mod shape;
 mod sql;
-mod suggest;
 mod unclaimable;
+mod vocabulary;
 mod worker_history;
 mod worker_steps;
 mod workers;
@@ -49,7 +53,7 @@ pub use claim::Job;
 pub use claim::{Claim, ClaimRequest, JobFilter, Mark, NextDue, compare_ids};
 #[doc(hidden)]
 pub use detect::open_all;
-pub(crate) use detect::{Found, find_queues, list_queues, open_named};
+pub(crate) use detect::{Found, find_queues, list_newly_known, list_queues, open_named};
 #[doc(hidden)]
 pub use enqueue::NewJob;
 #[doc(hidden)]
@@ -78,11 +82,12 @@ pub use pauses::Claimable;
 pub use prune::Pruned;
 #[doc(hidden)]
 pub use read::CappedCounts;
-pub(crate) use releases::release_warnings;
+#[doc(hidden)]
+pub use recognize::read_table_shape;
+pub(crate) use recognize::{Candidates, Draft, find_mistakes};
+pub(crate) use releases::{release_warnings, unsupported_releases};
 #[doc(hidden)]
 pub use scratch::{Tally, mark_scratch};
-#[doc(hidden)]
-pub use suggest::read_table_shape;
 pub(crate) use worker_history::{NumberedOutage, WorkerPast, read_pasts, write_reconnects};
 #[doc(hidden)]
 pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
@@ -143,6 +148,7 @@ struct Inner {
     may_write: bool,
     may_delete: bool,
     is_view: bool,
+    completed: complete::Completed,
     /// The sequence behind the id column.
     sequence: Option<String>,
     missing: MissingFigures,
@@ -215,6 +221,9 @@ impl Queue {
 
     pub fn why_read_only(&self) -> Option<String> {
         let relation = clean(&self.inner.profile.relation());
+        if self.profile().is_guessed() {
+            return Some("guessed; save a profile with the key e, or pgwake profile suggest".to_owned());
+        }
         if self.inner.is_view {
             return Some(format!(
                 "{relation} is a view, so pgwake can't change it; name its table in the profile"
@@ -231,7 +240,14 @@ impl Queue {
             channel: p.channel.as_deref().map(clean),
             channels: self.channels().map(clean).collect(),
             library: p.library_name().map(str::to_owned),
+            is_guessed: p.is_guessed(),
+            is_channel_assumed: self.inner.completed.is_channel_assumed,
         }
+    }
+
+    /// Whether a table is this queue's own, or another one of its library.
+    pub(crate) fn has_table(&self, schema: &str, table: &str) -> bool {
+        self.profile().has_table(schema, table)
     }
 
     /// Figures that can't be shown, each with the reason and the index to add.

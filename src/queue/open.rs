@@ -8,9 +8,12 @@ use tokio::sync::OnceCell;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::complete::complete;
+use super::listing::find_library_table;
 use super::missing_indexes::{MissingFigures, find_missing};
 use super::pauses::find_pauses;
 use super::profile::{Library, Profile};
+use super::recognize::Draft;
 use super::sql::{LibraryBuilder, Statements, Types};
 use super::{BATCH, Inner, Queue, ReadFrom};
 use crate::postgres::{Error, Fields, Param, Session, Used};
@@ -170,7 +173,7 @@ impl Table {
 /// The identity or serial sequence behind the id. Its last value shows how many jobs arrived, without counting.
 async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> Option<String> {
     let id = match &profile.library {
-        Some(library) => library.job.id.strip_prefix("t.").unwrap_or_default().to_owned(),
+        Some(library) => library.job.id.strip_prefix("t.").unwrap_or_default().trim_matches('"').to_owned(),
         None => profile.columns.id.clone(),
     };
     if !table.columns.contains(&id) {
@@ -244,6 +247,9 @@ impl Queue {
     }
 
     async fn open_in(session: &Session, mut profile: Profile, batch: &Batch) -> Result<Self, QueueError> {
+        if profile.layout.as_ref().is_some_and(|layout| layout.is_only_a_name) {
+            profile = Box::pin(guess_profile(session, profile)).await?;
+        }
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
@@ -255,14 +261,19 @@ impl Queue {
         );
         trusted?;
         let extras = extras?;
+        let has_zoneless_times = table.types.iter().any(|name| name == "timestamp without time zone");
+        let completed = Box::pin(complete(session, &mut profile, has_zoneless_times)).await?;
         if let Some(library) = &mut profile.library {
             let met = find_met_conditions(session, library).await?;
             library.keep_fitting(&met);
         }
         let types = table.types(&profile, extras);
-        let mut missing = MissingFigures::default();
+        let missing;
         let (sql, library) = match profile.library.clone() {
-            None => Statements::for_plain(&profile, &types),
+            None => {
+                missing = MissingFigures::of_plain(&profile);
+                Statements::for_plain(&profile, &types, &missing)
+            }
             Some(library) => {
                 if let Some(channels) = &library.channels_sql {
                     (profile.channel, profile.also) = find_channels(session, channels).await?;
@@ -281,15 +292,17 @@ impl Queue {
         };
         // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.
         let is_view = table.kind == "v";
+        let may_change = !is_view && !profile.is_guessed();
         let inner = Inner {
             profile,
             library,
             sql,
             scratch: extras.scratch.contains(&relation),
             pauses,
-            may_write: table.may_write && !is_view,
-            may_delete: table.may_delete && !is_view,
+            may_write: table.may_write && may_change,
+            may_delete: table.may_delete && may_change,
             is_view,
+            completed,
             sequence,
             missing,
             refused: Default::default(),
@@ -297,6 +310,28 @@ impl Queue {
         };
         Ok(Self { inner: std::sync::Arc::new(inner), read_from: ReadFrom::default() })
     }
+}
+
+/// The profile for a table that somebody has named: that of its library, or else a guess.
+async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, QueueError> {
+    let draft = match Draft::of_table(session, &named.table).await {
+        Err(e) if e.sqlstate().is_some_and(|code| ["22023", "42601", "42602", "0A000"].contains(&code)) => {
+            None
+        }
+        draft => draft?,
+    };
+    let Some(draft) = draft else {
+        let database = session.query_one("select current_database()::text", &[]).await?.clean_text(0)?;
+        let problem = Problem::Absent {
+            what: format!("table {}", clean(&named.table)),
+            database: quote_ident(&database.unwrap_or_default()),
+            todo: "write it as in SQL: schema.table, with \"quotes\" if needed".to_owned(),
+        };
+        return Err(QueueError::Problem { queue: named.name, problem });
+    };
+    let guessed = draft.profile();
+    let of_library = find_library_table(session, &guessed.schema, &guessed.table).await?;
+    Ok(Profile { name: named.name, ..of_library.unwrap_or(guessed) })
 }
 
 /// The profile's `only_if` conditions that are true in this database.

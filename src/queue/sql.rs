@@ -9,6 +9,7 @@ mod history;
 mod job_actions;
 mod job_timings;
 mod library;
+mod other_states;
 mod plain;
 mod prune;
 
@@ -17,6 +18,7 @@ pub(super) use activity::HeldBackSource;
 use claim::Choice;
 use due_rows::Listed;
 pub(super) use history::HistorySource;
+pub(super) use other_states::OtherStatesSource;
 
 use super::missing_indexes::MissingFigures;
 use super::profile::{ActionCase, Library, Profile};
@@ -99,7 +101,7 @@ statements! {
 
 impl Statements {
     /// Builds all statements for a plain table, and a `Library` that describes the table in SQL.
-    pub(super) fn for_plain(p: &Profile, types: &Types) -> (Self, Library) {
+    pub(super) fn for_plain(p: &Profile, types: &Types, missing: &MissingFigures) -> (Self, Library) {
         let b = Builder { p, types };
         let l = b.as_library();
         let (done, remove) = (b.update(&b.set_done()), format!("delete from {} t using", p.relation()));
@@ -145,7 +147,7 @@ impl Statements {
                  on conflict (relation) do update set relation = excluded.relation\nreturning 1",
                 p.relation()
             ),
-            ..LibraryBuilder { p, l: &l, types, queue: None }.all_statements(&MissingFigures::default())
+            ..LibraryBuilder { p, l: &l, types, queue: None }.all_statements(missing)
         };
         (statements, l)
     }

@@ -8,6 +8,7 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::other_states::doubt_counts;
 use super::pace::PaceWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
@@ -114,6 +115,7 @@ impl Watch {
         sample.activity = self.last.clone();
         sample.activity.pace = Some(self.pace.update(sample));
         use_table_rates(sample);
+        doubt_counts(sample, queue.doubtful_states());
         count_blocked(sample);
     }
 
@@ -134,7 +136,8 @@ impl Watch {
         let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
         let oldest = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
         let needs_sessions = sample.ways.is_foreign && (oldest >= WAITS || may_have(&counts.running));
-        let (attempts, held_back, repeats, overdue, became_due, sessions) = join!(
+        let (other_states, attempts, held_back, repeats, overdue, became_due, sessions) = join!(
+            queue.other_states(session, &plan),
             queue.attempts(session, &plan, oldest >= WAITS),
             only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
             only_if(has_jobs, queue.repeats(session)),
@@ -154,6 +157,7 @@ impl Watch {
             held_back: optional(held_back, at),
             repeats: optional(repeats, at),
             overdue: optional(overdue, at),
+            other_states: optional(other_states, at),
             became_due: optional(became_due, at),
             sessions: match context.is_standby {
                 true => Reading::unknown(standby::only_primary_knows()),

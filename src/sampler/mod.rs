@@ -8,6 +8,7 @@ mod leases;
 mod locks;
 mod low_mark;
 mod opened;
+mod other_states;
 mod pace;
 mod queue_changes;
 mod rates;

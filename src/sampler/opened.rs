@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 use tokio::join;
+use tokio::sync::watch;
 
 use super::server_figures::{self, ReadOnlyDefault};
 use super::standby;
@@ -31,13 +32,16 @@ pub struct Setup {
     pub limits: Vec<Limits>,
     /// Reason why actions are off, from the command line or the configuration file.
     pub read_only: Option<String>,
+    /// Replaces `profiles`, if a person may change them while pgwake runs.
+    pub live_profiles: Option<watch::Receiver<Vec<Profile>>>,
 }
 
 impl Setup {
     /// All known queues, with the default settings.
     pub fn new(conninfo: Conninfo) -> Self {
         let (sampling, thresholds) = (Sampling::default(), Thresholds::default());
-        Self { conninfo, profiles: Vec::new(), sampling, thresholds, limits: Vec::new(), read_only: None }
+        let (profiles, limits) = (Vec::new(), Vec::new());
+        Self { conninfo, profiles, sampling, thresholds, limits, read_only: None, live_profiles: None }
     }
 }
 
@@ -49,21 +53,23 @@ pub(super) struct Opened {
     read_only_default: Option<ReadOnlyDefault>,
     listing: Listing,
     pub(super) release_warnings: Vec<String>,
+    /// The profiles that the queues were opened with.
+    profiles: Vec<Profile>,
+    live_profiles: Option<watch::Receiver<Vec<Profile>>>,
     pub(super) list_again_at: Instant,
 }
 
 impl Opened {
     /// Fails if a table has come or gone since the session started. Checks only every few seconds, unless `at_once`.
-    pub(super) async fn ensure_same_tables(
-        &mut self,
-        profiles: &[Profile],
-        at_once: bool,
-    ) -> Result<(), Error> {
+    pub(super) async fn ensure_same_tables(&mut self, at_once: bool) -> Result<(), Error> {
+        if self.live_profiles.as_ref().is_some_and(|live| live.has_changed().unwrap_or(false)) {
+            return Err(Error::Changed("a profile has changed"));
+        }
         let began = Instant::now();
         if began < self.list_again_at && !at_once {
             return Ok(());
         }
-        let listed = queue::list_queues(&self.session, profiles).await;
+        let listed = queue::list_queues(&self.session, &self.profiles).await;
         let pause = (began.elapsed() * LIST_SHARE).clamp(LIST_EVERY, LIST_AT_LEAST_EVERY);
         self.list_again_at = Instant::now() + pause;
         match listed {
@@ -75,8 +81,8 @@ impl Opened {
 
     /// Opens all queues once more. Fails if one has become readable, or if its channels or the figures that lack an index
     /// have changed.
-    pub(super) async fn ensure_same_queues(&self, profiles: &[Profile]) -> Result<(), Error> {
-        let found = match queue::find_queues(&self.session, profiles, &self.queues).await {
+    pub(super) async fn ensure_same_queues(&self) -> Result<(), Error> {
+        let found = match queue::find_queues(&self.session, &self.profiles, &self.queues).await {
             Ok(found) => found.queues,
             Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e),
             Err(_) => return Ok(()),
@@ -88,11 +94,22 @@ impl Opened {
             if !now.missing_figures().has_same_indexes(before.missing_figures()) {
                 return Err(Error::Changed("the indexes have changed"));
             }
+            if now.missing_figures().knows_more_than(before.missing_figures()) {
+                return Err(Error::Changed("the rows show how the table keeps its times"));
+            }
             if now.channels().any(|channel| before.channels().all(|known| known != channel)) {
                 return Err(Error::Changed("found a new wake-up channel"));
             }
         }
         Ok(())
+    }
+
+    /// Returns when a person has changed a profile.
+    pub(super) async fn profiles_changed(&self) {
+        let Some(mut live) = self.live_profiles.clone() else { return std::future::pending().await };
+        if live.changed().await.is_err() {
+            std::future::pending().await
+        }
     }
 
     /// Fails if a standby was promoted, or a primary became a standby.
@@ -144,11 +161,15 @@ pub(super) async fn open(setup: &Setup, before: &[Queue]) -> Result<Opened, Queu
     );
     let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
     limited?;
-    let Found { queues, listing } = queue::find_queues(&session, &setup.profiles, before).await?;
+    let mut live_profiles = setup.live_profiles.clone();
+    let profiles = live_profiles
+        .as_mut()
+        .map_or_else(|| setup.profiles.clone(), |live| live.borrow_and_update().clone());
+    let Found { queues, listing } = queue::find_queues(&session, &profiles, before).await?;
     if queues.is_empty() {
         return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
     }
-    let release_warnings = queue::release_warnings(&session, &setup.profiles).await;
+    let release_warnings = queue::release_warnings(&session, &profiles).await;
     // Set the statement timeout only now, because opening the queues may take longer than it allows.
     let probe = setup.sampling.probe_timeout;
     server_figures::set_limits(&session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
@@ -177,5 +198,15 @@ pub(super) async fn open(setup: &Setup, before: &[Queue]) -> Result<Opened, Queu
         unlisted: listing.unlisted,
     };
     let list_again_at = Instant::now() + LIST_EVERY;
-    Ok(Opened { session, server, queues, read_only_default, listing, release_warnings, list_again_at })
+    Ok(Opened {
+        session,
+        server,
+        queues,
+        read_only_default,
+        listing,
+        release_warnings,
+        profiles,
+        live_profiles,
+        list_again_at,
+    })
 }

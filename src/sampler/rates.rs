@@ -61,7 +61,7 @@ pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &
             Reading::unknown(Trouble::NotApplicable("no privilege to read the id sequence".to_owned()))
         }
         _ => Reading::unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
-            Trouble::NotApplicable("too many jobs to count, and no worker is reporting".to_owned())
+            Trouble::NotApplicable("not all counts are exact, and no worker is reporting".to_owned())
         })),
     };
     Flow {

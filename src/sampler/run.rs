@@ -110,7 +110,7 @@ impl Sampler {
 
     /// Fails with [`Error::Changed`] if a queue has come or gone. Call it between passes. It asks only every few seconds.
     pub(crate) async fn ensure_same_tables(&mut self) -> Result<(), Error> {
-        self.open.ensure_same_tables(&self.setup.profiles, false).await
+        self.open.ensure_same_tables(false).await
     }
 
     /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
@@ -132,10 +132,10 @@ impl Sampler {
         }
         self.complete(&mut samples, took, effective);
         if self.passes > 1 && samples.iter().any(is_missing) {
-            self.open.ensure_same_tables(&self.setup.profiles, true).await?;
+            self.open.ensure_same_tables(true).await?;
         }
         if self.passes.is_multiple_of(CATALOG_CHECK_EVERY) {
-            self.open.ensure_same_queues(&self.setup.profiles).await?;
+            self.open.ensure_same_queues().await?;
         }
         Ok(samples)
     }
@@ -258,7 +258,10 @@ impl Sampler {
         let before = std::mem::replace(&mut self.open, open).server.queues;
         let after = &self.open.server.queues;
         for old in before {
-            if !after.iter().any(|new| new.name == old.name && new.relation == old.relation) {
+            // Another reading of a guessed table has other counts, which aren't jobs that came or went.
+            if old.is_guessed
+                || !after.iter().any(|new| new.name == old.name && new.relation == old.relation)
+            {
                 self.histories.remove(&old.name);
                 self.rewinds.clients.forget(&old.name);
                 self.activity.forget(&old.name);
@@ -352,6 +355,7 @@ impl Sampler {
                     self.setup.sampling.interval = interval.clamp(MIN_INTERVAL, MAX_INTERVAL);
                     return Ok(());
                 }
+                () = self.open.profiles_changed() => continue,
                 () = sleep(left) => return Ok(()),
                 () = sleep(pause), if has_room => {}
                 () = sleep_until(self.open.list_again_at.into()) => {}
@@ -365,7 +369,7 @@ impl Sampler {
                 samples => samples?,
             };
             if samples.iter().any(is_missing) {
-                self.open.ensure_same_tables(&self.setup.profiles, true).await?;
+                self.open.ensure_same_tables(true).await?;
             }
             let took_ms = samples.first().map_or(cost.pass_ms, |sample| sample.cost.pass_ms);
             let Sampling { interval, budget, .. } = self.setup.sampling;

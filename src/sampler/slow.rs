@@ -263,7 +263,7 @@ impl SlowSampler {
 
     async fn drop_if_tables_changed(&mut self, at_once: bool) {
         if let Some(open) = &mut self.open
-            && with_deadline(open.ensure_same_tables(&self.setup.profiles, at_once)).await.is_err()
+            && with_deadline(open.ensure_same_tables(at_once)).await.is_err()
         {
             self.open = None;
         }

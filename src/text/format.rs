@@ -48,6 +48,11 @@ pub fn counted(n: u64, noun: &str) -> String {
     format!("{} {noun}{}", count(n), if n == 1 { "" } else { "s" })
 }
 
+/// `job 7 of type mail`, or `job 7` in a table without types.
+pub(crate) fn job_name(id: &str, job_type: &str) -> String {
+    if job_type.is_empty() { format!("job {id}") } else { format!("job {id} of type {job_type}") }
+}
+
 /// `1,204`, `1.2M` from a million, `12G` from ten billion.
 pub fn count(n: u64) -> String {
     if n >= 10_000_000_000 {

@@ -39,6 +39,43 @@ pub fn channel_problem(name: &str) -> Option<String> {
     }
 }
 
+/// Drops the comments that begin with `--`. They may contain a semicolon, or words of SQL.
+pub(crate) fn without_line_comments(sql: &str) -> String {
+    let code = |line: &str| {
+        let is_unquoted = |at: &usize| line[..*at].matches(['\'', '"']).count().is_multiple_of(2);
+        let end = line.match_indices("--").map(|(at, _)| at).find(is_unquoted);
+        line[..end.unwrap_or(line.len())].to_owned()
+    };
+    sql.lines().map(code).collect::<Vec<_>>().join("\n")
+}
+
+/// The channel of a statement that begins with `keyword`. Manual: "Identifiers and Key Words".
+pub(crate) fn channel_after(keyword: &str, statement: &str) -> Option<String> {
+    let mut statement = statement.trim_start();
+    if statement.starts_with("/*") {
+        statement = statement.split_once("*/")?.1.trim_start();
+    }
+    let (first, rest) = statement.split_at_checked(keyword.len())?;
+    if !first.eq_ignore_ascii_case(keyword) || !rest.starts_with(|c: char| c.is_whitespace() || c == '"') {
+        return None;
+    }
+    match rest.trim_start().strip_prefix('"') {
+        Some(quoted) => Some(quoted.split_once('"')?.0.to_owned()),
+        None => Some(
+            rest.split(|c: char| c.is_whitespace() || c == '/')
+                .find(|w| !w.is_empty())?
+                .to_ascii_lowercase(),
+        ),
+    }
+}
+
+/// A name as a person would type it in SQL: in quotes only if it isn't plain lower case.
+pub(crate) fn sql_name(name: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
+    let needs_quotes = !name.chars().all(is_plain) || !name.starts_with(|c: char| !c.is_ascii_digit());
+    if needs_quotes { quote_ident(name) } else { name.to_owned() }
+}
+
 pub fn quote_conninfo(value: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-.".contains(c);
     if !value.is_empty() && value.chars().all(is_plain) {

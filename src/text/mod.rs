@@ -11,7 +11,9 @@ mod time;
 mod width;
 
 pub use clean::{clean, clean_block};
+pub(crate) use format::job_name;
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};
+pub(crate) use ident::{channel_after, sql_name, without_line_comments};
 pub use ident::{
     channel_problem, printable_sql, qualified, quote_conninfo, quote_ident, quote_literal, quote_shell,
 };

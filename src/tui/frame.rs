@@ -87,6 +87,10 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
             let at = app.world().queues.iter().position(|q| q.name == queue.name).unwrap_or(0) + 1;
             pieces.push(ui.piece(format!(" {at}/{of}"), Role::Dim));
         }
+        if app.facts().is_some_and(|facts| facts.is_guessed) {
+            let text = if room >= 110 { " (guessed, watching only)" } else { " (guessed)" };
+            pieces.push(ui.piece(text, Role::Warn));
+        }
         out.push(part(1, false, pieces));
     }
     if let Some(server) = &app.live().server {
@@ -174,6 +178,9 @@ fn listener(ui: Ui<'_>) -> Vec<Piece> {
     };
     match &world.listen {
         ListenState::Connecting => vec![ui.piece("○ listener connecting", Role::Dim)],
+        ListenState::Up { .. } if ui.app.facts().is_some_and(|facts| !world.knows_channel(facts)) => {
+            vec![ui.piece("○ no known channel", Role::Dim)]
+        }
         ListenState::Up { .. } => vec![ui.piece("● ", Role::Ok), ui.piece("listening", Role::Text)],
         ListenState::Down { loss, since } => {
             let code = loss.sqlstate.as_deref().map_or_else(String::new, |c| format!(" {c}"));

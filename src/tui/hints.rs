@@ -5,12 +5,12 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Msg, Screen, start_operation};
+use super::state::{Msg, Screen, can_work_here, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Scope};
 use crate::diagnosis::find;
-use crate::model::{JobAction, Play};
+use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
 
 struct Hint<'a> {
@@ -54,8 +54,13 @@ pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
         Some(_) if ui.app.offers(Scope::Types) => &[Action::Pause],
         Some(_) => &[Action::Show(Screen::Jobs), Action::Pause],
     };
+    let about_tables = table_hint(ui);
     if found.is_none() && resume.is_empty() {
-        return false;
+        let has_hint = about_tables.is_some();
+        about_tables
+            .into_iter()
+            .for_each(|hint| draw_hints(ui, buf, area, vec![ui.piece("   ", Role::Text)], vec![hint]));
+        return has_hint;
     }
     let actions = found.iter().flat_map(|(_, finding)| finding.actions()).chain(resume.iter().copied());
     let mut hints: Vec<Hint<'_>> = Vec::new();
@@ -78,6 +83,10 @@ pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
             hints.push(Hint { binding: screen, keys, ..hint });
         }
     }
+    if let Some(hint) = about_tables {
+        hints.retain(|other| other.binding != hint.binding);
+        hints.insert(0, hint);
+    }
     if let Some(binding) = ui.app.keys().binding(Action::Alerts) {
         hints.retain(|h| h.binding != binding);
         hints.push(Hint {
@@ -91,14 +100,40 @@ pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
     true
 }
 
+/// The key for a guessed table, or for another table that looks like a queue.
+fn table_hint(ui: Ui<'_>) -> Option<Hint<'_>> {
+    let word = match ui.app.facts() {
+        _ if ui.app.playing().is_some() => return None,
+        Some(facts) if facts.is_guessed => "how pgwake reads this table",
+        _ if ui.app.live().offers.iter().any(|offer| offer.doubt.is_none()) => {
+            "another table looks like a queue"
+        }
+        _ => return None,
+    };
+    let binding = ui.app.keys().binding(Action::Table)?;
+    Some(Hint { binding, keys: ui.app.keys().key_text(Action::Table), word, rank: 0 })
+}
+
 /// Whether a key of a runbook would do anything in this queue.
 fn would_help(ui: Ui<'_>, action: Action) -> bool {
     ui.app.sample().is_none_or(|s| match action {
         Action::Worker => s.ways.library.is_none(),
+        _ if is_refused(s, action) => false,
         Action::ReleaseExpired => s.counts.expired.current() != Some(&0),
         Action::Job(JobAction::Release) => s.counts.running.current() != Some(&0),
         _ => true,
     })
+}
+
+/// Whether the queue's profile doesn't offer what the key does.
+fn is_refused(sample: &Sample, action: Action) -> bool {
+    let ways = &sample.ways;
+    match action {
+        Action::Job(action) => ways.refused.contains(&action),
+        Action::ReleaseExpired => ways.lacks_lease_ends || ways.refused.contains(&JobAction::Release),
+        Action::RetryAll => ways.refused.contains(&JobAction::Retry),
+        _ => false,
+    }
 }
 
 /// Whether the key works on this screen, with the row that is selected.
@@ -124,6 +159,9 @@ fn is_offered(ui: Ui<'_>, binding: &Binding) -> bool {
         Action::NextList => {
             app.screen() == Screen::Overview || matches!(app.list(), List::Types | List::Causes)
         }
+        // The line below the verdict has it when it matters.
+        Action::Table => false,
+        Action::Worker => app.live().worker.is_on() || can_work_here(app),
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),
         Action::ReleaseExpired => {
@@ -132,6 +170,7 @@ fn is_offered(ui: Ui<'_>, binding: &Binding) -> bool {
         // the tabs already show the keys that switch screens
         action => action.screen().is_none(),
     };
+    let is_useful = is_useful && app.sample().is_none_or(|sample| !is_refused(sample, binding.action));
     !binding.short.is_empty() && !binding.keys.is_empty() && is_useful && is_here(ui, binding)
 }
 
@@ -173,6 +212,9 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     let hints = ui.app.keys().iter().filter(|b| is_offered(ui, b)).map(|b| footer_hint(ui, b)).collect();
     let why = ui.app.read_only().map(|why| {
+        let is_guess = ui.app.setup().read_only.is_none() && ui.app.facts().is_some_and(|f| f.is_guessed);
+        let key = ui.app.keys().key_text(Action::Table);
+        let why = if is_guess { format!("guessed; {key} saves a profile") } else { why };
         // the reason must leave room for the keys
         let why = shorten(&why, usize::from(area.width / 3));
         ui.piece(format!("read only: {why}  "), Role::Warn)

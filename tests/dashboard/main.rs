@@ -9,6 +9,7 @@ mod program;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod guessed;
 mod jobs;
 mod replay;
 mod screen;

@@ -284,7 +284,11 @@ async fn cap_has_an_outbox_and_an_inbox_in_local_time() {
         ("cap", "2 2 - - 2 - -", "order.placed"),
         ("cap-received", "1 0 - - 2 - -", "billing/order.placed"),
     ] {
-        let w = Watched::new(name, CAP, "").await;
+        // A message that was added just now shows the zone.
+        let recent = |table| {
+            format!(r#"update cap.{table} set "Added" = localtimestamp where "StatusName" = 'Succeeded';"#)
+        };
+        let w = Watched::new(name, CAP, &["published", "received"].map(recent).concat()).await;
         assert_eq!(w.counts().await, counts);
         w.assert_times().await;
         let failed = w.job("5").await;

@@ -173,7 +173,7 @@ fn a_mistake_in_a_profile_that_is_like_another_is_reported_in_one_line() {
         ("like = 'jobs'", "like: must name the profile of a library"),
         ("like = 'pg-boss'\nwithout = ['states.asleep']", "has no states.asleep"),
         ("like = 'pg-boss'\nwithout = 'pauses'", "without: must be a list"),
-        ("like = 'pg-boss'\nwithout = ['lease']", "missing field `lease`"),
+        ("like = 'pg-boss'\nwithout = ['states']", "missing field `states`"),
         ("library = 'mine'\nwithout = []", "without: needs like"),
         ("like = 'pg-boss'\n[job]\nknd = 't.name'", "line 3: unknown field `knd`"),
     ] {

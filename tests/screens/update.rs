@@ -192,7 +192,7 @@ fn without_a_handler_w_says_how_to_configure_one() {
     let mut without = setup();
     without.worker = WorkerSetup::Unavailable { how: "start with --handler".into() };
     let mut app = connected(without);
-    assert_eq!(keys(&mut app, "w"), []);
+    assert_eq!(keys(&mut app, "w"), [Intent::FindHandler]);
     let Some(Dialog::Text { lines, .. }) = app.dialog() else { panic!("it says nothing") };
     assert!(lines.iter().any(|l| l.contains("--handler")));
 }

@@ -39,15 +39,18 @@ pub fn libraries() -> String {
     let all = all_builtin();
     let libraries: Vec<(&Profile, &Library)> =
         all.iter().filter_map(|p| Some((p, p.library.as_deref()?))).collect();
+    let first_new = &all.iter().find(|p| p.is_newly_known).unwrap().name;
     let mut out = format!(
         "# Queue libraries\n\n\
          What pgwake shows and does in the tables of {} queue libraries.\n\n\
          pgwake finds these tables by itself, in any schema. The library's own workers run the jobs. pgwake shows them, and can \
-         release, retry, give up and run jobs the way the library does it. It never adds jobs. For a table that isn't listed \
-         here, see [a table of your own](getting-started.md#a-table-of-your-own).\n\n\
+         release, retry, give up and run jobs the way the library does it. It never adds jobs. Where no action could be \
+         compared with the library, pgwake only watches. For a table that isn't listed here, see [your own table](profiles.md).\n\n\
+         The profiles from `{first_new}` on in this table are careful about scripts: in a database that also has one of the \
+         others, or pgwake's own queues, commands use them only with `--profile NAME`. The dashboard shows them all.\n\n\
          | library | `--profile` | tested with | table | a lease ends | wake-ups | late result | release | retry | give up | run now |\n\
          |---|---|---|---|---|---|---|---|---|---|---|\n",
-        libraries.iter().map(|(_, l)| &l.library).collect::<BTreeSet<_>>().len()
+        libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect::<BTreeSet<_>>().len()
     );
     for (p, l) in &libraries {
         let channel = match (&p.channel, &l.channels_sql) {

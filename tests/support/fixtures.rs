@@ -109,6 +109,8 @@ pub fn asked(intents: &[Intent]) -> Operation {
 
 pub fn server() -> Server {
     let queue = |name: &str, channel: &str| QueueFacts {
+        is_guessed: false,
+        is_channel_assumed: false,
         name: name.into(),
         relation: format!("pgwake.{name}"),
         channel: Some(channel.into()),

@@ -75,6 +75,9 @@ pub struct Connect {
     /// table exists].
     #[arg(long, global = true, value_name = "NAME|FILE")]
     pub profile: Vec<String>,
+    /// Watch this table, even if no profile describes it. pgwake guesses how to read it. Repeatable.
+    #[arg(long, global = true, value_name = "NAME")]
+    pub table: Vec<String>,
     /// Use only this queue.
     #[arg(long, global = true, value_name = "NAME")]
     pub queue: Option<String>,

@@ -48,6 +48,7 @@ findings! {
     listener_not_reading
     notify_queue_grows
     reconnect_slow
+    unknown_state
 }
 
 /// Findings about the server. With several queues, they are reported once.
@@ -102,6 +103,7 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
     s.activity.held_back = Reading::exact(Default::default(), AT);
     s.activity.repeats = Reading::exact(Default::default(), AT);
     s.activity.overdue = Reading::exact(Default::default(), AT);
+    s.activity.other_states = Reading::exact(Default::default(), AT);
     s.activity.pace = Some(Default::default());
     s
 }

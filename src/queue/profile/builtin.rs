@@ -18,12 +18,17 @@ pub const BUILTIN: &[(&str, &str)] = files! {
     "bullmq" "django-tasks" "dbos" "dbos-1"
 };
 
+/// The first profiles of the list, up to `absurd`. See [`Profile::is_newly_known`].
+const KNOWN_TO_OLD_SCRIPTS: usize = 19;
+
 pub fn all_builtin() -> Vec<Profile> {
     BUILTIN.iter().filter_map(|(name, _)| builtin(name)?.ok()).collect()
 }
 
 pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
-    BUILTIN.iter().find(|(n, _)| *n == name).map(|(n, text)| Profile::parse(text, n))
+    let at = BUILTIN.iter().position(|(known, _)| *known == name)?;
+    let is_newly_known = at >= KNOWN_TO_OLD_SCRIPTS;
+    Some(Profile::parse(BUILTIN[at].1, name).map(|profile| Profile { is_newly_known, ..profile }))
 }
 
 #[cfg(test)]

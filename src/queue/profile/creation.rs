@@ -9,13 +9,16 @@ const CREATED: &str = "created createdat createdon createdtime createddate creat
 /// Names that mean the time of creation unless the profile names another column for that.
 const ADDED: &str = "insertedat insertedon inserted enqueuedat enqueuedon queuedat addedat";
 
+/// `named` is the profile's column for the time of creation.
+pub(in crate::queue) fn records_creation(column: &str, named: Option<&str>) -> bool {
+    let plain = column.replace('_', "").to_lowercase();
+    let is_among = |names: &str| names.split(' ').any(|name| name == plain);
+    named.map_or_else(|| is_among(ADDED), |name| name == column) || is_among(CREATED)
+}
+
 impl Profile {
     pub(crate) fn records_creation(&self, column: &str) -> bool {
-        let plain = column.replace('_', "").to_lowercase();
-        let is_among = |names: &str| names.split(' ').any(|name| name == plain);
-        let is_named =
-            self.columns.created_at.as_ref().map_or_else(|| is_among(ADDED), |name| name == column);
-        is_named || is_among(CREATED)
+        records_creation(column, self.columns.created_at.as_deref())
     }
 
     /// Whether the due time is the time of creation, so that it never changes.

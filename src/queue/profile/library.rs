@@ -30,6 +30,7 @@ pub struct Library {
     pub(in crate::queue) channel: Option<String>,
     #[serde(skip_serializing)]
     pub(in crate::queue) fencing: Option<Fencing>,
+    #[serde(default = "application")]
     pub library: String,
     /// The built-in profile that this one starts from.
     pub(in crate::queue) like: Option<String>,
@@ -48,16 +49,32 @@ pub struct Library {
     pub(in crate::queue) lacks: Vec<String>,
     /// The time zone of `timestamp without time zone` columns.
     pub zone: Option<String>,
+    /// A column that never holds a future time. If its type or its values show the zone, that replaces `zone`.
+    pub(in crate::queue) zone_by: Option<String>,
+    /// A table with up to this many rows is read even without an index.
+    pub(in crate::queue) scan_up_to: Option<u32>,
+    /// Whether to look for rows that are in none of the states.
+    pub(in crate::queue) other_states: Option<bool>,
+    /// The condition for rows in any state, if there's a simpler one than those of the states.
+    #[serde(skip)]
+    pub(in crate::queue) known_rows: Option<String>,
+    /// States whose counts are exact only while no row is in an unknown state.
+    #[serde(skip)]
+    pub(in crate::queue) doubtful: Vec<JobState>,
+    #[serde(skip)]
+    pub(in crate::queue) unknown_times: UnknownTimes,
     /// A query that returns one channel name per row, the main channel first. For libraries that compute channel names
     /// or use one channel per queue.
     pub channels_sql: Option<String>,
     /// Named pieces of SQL, which any string may use as `{name}`. A piece may use placeholders, but no other piece.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub sql: BTreeMap<String, String>,
+    #[serde(default)]
     pub job: JobSql,
     /// The row sources for each of the library's states. No row may belong to two states.
     #[serde(deserialize_with = "read_states")]
     pub states: BTreeMap<JobState, Vec<RowSource>>,
+    #[serde(default = "LeaseSql::without_columns")]
     pub lease: LeaseSql,
     /// Alternatives: the first one that fits the schema and has its index is used.
     #[serde(default)]
@@ -108,13 +125,17 @@ pub struct Library {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JobSql {
+    /// Empty: the table's key.
+    #[serde(default)]
     pub id: String,
     /// The condition that finds the job through an index; `{id}` stands for the id as text.
+    #[serde(default)]
     pub by_id: String,
     /// The library's own word for the job's state.
     pub status: Option<String>,
     pub queue: Option<String>,
     pub kind: Option<String>,
+    #[serde(default = "no_time")]
     pub run_at: String,
     pub attempts: Option<String>,
     pub max_attempts: Option<String>,
@@ -201,13 +222,52 @@ fn read_states<'de, D: Deserializer<'de>>(
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LeaseSql {
+    #[serde(default = "no_text")]
     pub holder: String,
     /// The time from which another worker may take the job; null: never.
+    #[serde(default = "no_time")]
     pub until: String,
     /// Differs between two leases of the same job.
+    #[serde(default = "no_text")]
     pub token: String,
     /// An indexed ORDER BY expression that sorts leases by `until`.
     pub order: Option<String>,
+}
+
+impl LeaseSql {
+    pub(super) fn without_columns() -> Self {
+        Self { holder: no_text(), until: no_time(), token: no_text(), order: None }
+    }
+}
+
+/// Stands for a time that the table doesn't have.
+pub(in crate::queue) const NO_TIME: &str = "null::timestamptz";
+/// Stands for the library of a table that has none.
+const APPLICATION: &str = "the application";
+/// An application's table often has no index for pgwake's figures.
+pub(in crate::queue) const APPLICATION_SCAN: u32 = 300_000;
+
+fn no_time() -> String {
+    NO_TIME.to_owned()
+}
+
+fn no_text() -> String {
+    "null::text".to_owned()
+}
+
+fn application() -> String {
+    APPLICATION.to_owned()
+}
+
+/// Why times aren't known.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::queue) struct UnknownTimes {
+    pub due: Option<String>,
+    pub lease_end: Option<String>,
+}
+
+impl UnknownTimes {
+    pub(in crate::queue) const NO_LEASE_END: &str = "the table doesn't say when a lease ends";
 }
 
 /// SQL for queues that a person has paused. In a profile without `job.queue`, the kind is the queue.
@@ -232,6 +292,40 @@ pub struct PausesSql {
 }
 
 impl Library {
+    pub(super) fn of_application() -> Self {
+        Self { library: application(), ..Self::default() }
+    }
+
+    pub(in crate::queue) fn is_of_application(&self) -> bool {
+        self.library == APPLICATION
+    }
+
+    /// The size up to which the table may be read without an index, if it's more than usual.
+    pub(in crate::queue) fn scan_limit(&self) -> Option<u32> {
+        self.scan_up_to.or(self.is_of_application().then_some(APPLICATION_SCAN))
+    }
+
+    pub(in crate::queue) fn shows_other_states(&self) -> bool {
+        self.other_states.unwrap_or(self.is_of_application() && self.job.status.is_some())
+    }
+
+    /// Makes everything unknown that depends on a time in the table.
+    pub(in crate::queue) fn forget_times(&mut self, why: &str) {
+        let by_time =
+            self.states.iter().filter(|(_, rows)| rows.iter().any(|row| row.condition.contains("now()")));
+        self.unknown.extend(by_time.map(|(state, _)| (*state, why.to_owned())));
+        self.unknown_times = UnknownTimes { due: Some(why.to_owned()), lease_end: Some(why.to_owned()) };
+        let job = &mut self.job;
+        (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
+        (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
+        self.history.clear();
+    }
+
+    /// An `[index]` section that suggests the same index for every figure.
+    pub(in crate::queue) fn one_index(sql: &str) -> BTreeMap<String, String> {
+        ["ready", "scheduled", "running", "failed"].map(|key| (key.to_owned(), sql.to_owned())).into()
+    }
+
     /// The sources of a state's rows; empty if the library keeps no such rows.
     pub fn sources(&self, state: JobState) -> &[RowSource] {
         self.states.get(&state).map_or(&[], Vec::as_slice)
@@ -274,7 +368,7 @@ impl Library {
         if self.library.is_empty() || clean(&self.library) != self.library {
             return Some("library: must be a plain, non-empty name".to_owned());
         }
-        if !self.job.by_id.contains("{id}") {
+        if !self.job.by_id.is_empty() && !self.job.by_id.contains("{id}") {
             return Some("job.by_id: must contain {id}".to_owned());
         }
         if let Some(unknown) = self.index.keys().find(|k| !INDEXED.contains(&k.as_str())) {

@@ -3,13 +3,17 @@
 //! Profiles are TOML. Some are built in, and a user's own file works the same way. Names in a profile are exact and
 //! always quoted in SQL. Only `queue` knows column names.
 //!
-//! There are two forms. A plain profile names columns, and pgwake's workers can claim the table's jobs. The profile of a
-//! [`Library`] describes another library's tables in SQL, and only the library's own workers claim jobs.
+//! There are two forms. One names columns. If it's *plain*, which means that it has the key `fencing`, pgwake's workers
+//! can claim the table's jobs. The other describes a [`Library`]'s tables in SQL, and only the library's own workers
+//! claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened.
 
 mod action;
 mod builtin;
 mod creation;
 mod expr;
+mod layout;
+mod layout_actions;
+mod layout_sql;
 mod library;
 mod like;
 mod only_if;
@@ -20,6 +24,7 @@ mod template;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Fencing, JobState};
+use crate::text::{clean, sql_name};
 
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
@@ -28,21 +33,18 @@ pub use builtin::builtin;
 pub use builtin::{BUILTIN, all_builtin};
 #[doc(hidden)]
 pub use expr::MAX_EXPIRIES;
+pub use layout::AttemptsCount;
+#[doc(hidden)]
+pub use layout::Layout;
+pub(in crate::queue) use layout::{Clock, Conditions, Role, STATES, UNITS};
+pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity, unclear_clock};
+pub(in crate::queue) use library::{APPLICATION_SCAN, NO_TIME, UnknownTimes};
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use sections::{BlockedSql, HistorySql};
 pub(in crate::queue) use template::JOB_ID;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum AttemptsCount {
-    /// Every claim counts, even if the worker crashes, so a job that kills its worker eventually fails.
-    Claims,
-    /// Only recorded failures count. A crash doesn't.
-    Failures,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -69,6 +71,14 @@ pub struct Profile {
     /// Whether to skip this profile if its table doesn't exist, because nobody asked for it by name.
     #[serde(skip)]
     pub optional: bool,
+    /// All keys of a profile that names columns. `columns` and `states` have those that a worker needs.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub layout: Option<Box<Layout>>,
+    /// Whether a search opens it only in a database without other queues, so that older scripts don't reach further.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub is_newly_known: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,7 +125,53 @@ pub struct States {
 
 impl Profile {
     pub fn column_names(&self) -> Vec<String> {
-        self.library.as_ref().map_or_else(|| self.columns_except(&[]), |library| library.has.clone())
+        match (&self.library, self.layout.as_ref().filter(|_| !self.is_plain())) {
+            (Some(library), _) => library.has.clone(),
+            (None, Some(layout)) => layout.roles().map(|(_, name)| name.to_owned()).collect(),
+            (None, None) => self.columns_except(&[]),
+        }
+    }
+
+    /// Whether pgwake's workers can use the profile as it is.
+    pub(crate) fn is_plain(&self) -> bool {
+        let is_for_workers = |layout: &Layout| layout.fencing.is_some() && !layout.is_guessed;
+        self.library.is_none() && self.layout.as_deref().is_none_or(is_for_workers)
+    }
+
+    pub(crate) fn is_guessed(&self) -> bool {
+        self.layout.as_ref().is_some_and(|layout| layout.is_guessed)
+    }
+
+    /// Schema and table as a person would type them.
+    pub(crate) fn typed_table(&self) -> String {
+        clean(&format!("{}.{}", sql_name(&self.schema), sql_name(&self.table)))
+    }
+
+    /// Whether a table is this profile's own, or another one of its library. A library has a schema to itself, or its
+    /// tables begin with the same word, or the profile mentions them.
+    pub(crate) fn has_table(&self, schema: &str, table: &str) -> bool {
+        if self.schema != schema || self.table == table {
+            return self.schema == schema;
+        }
+        let Some(library) = self.library.as_deref().filter(|_| !self.is_of_application()) else {
+            return false;
+        };
+        let has_prefix =
+            self.table.split_once('_').is_some_and(|(word, _)| table.starts_with(&format!("{word}_")));
+        let is_mentioned =
+            || serde_json::to_string(library).is_ok_and(|sql| sql.contains(&format!(".{table} ")));
+        schema != "public" || has_prefix || is_mentioned()
+    }
+
+    /// The profile's own warning about the result of a worker that has lost its lease.
+    pub(crate) fn late_result(&self) -> Option<&str> {
+        let of_layout = || self.layout.as_ref()?.late_result.as_deref();
+        self.library.as_ref().and_then(|library| library.late_result.as_deref()).or_else(of_layout)
+    }
+
+    /// Whether the table belongs to the user's application, and not to a library.
+    pub(crate) fn is_of_application(&self) -> bool {
+        self.library.as_ref().is_none_or(|library| library.is_of_application())
     }
 
     /// Columns on which an operator needs UPDATE, because actions on jobs change them. They aren't known for another library's

@@ -3,8 +3,10 @@
 use std::mem::take;
 use std::path::Path;
 
-use super::{AttemptsCount, BUILTIN, Columns, Library, Profile, States, builtin};
-use crate::model::Fencing;
+use super::{
+    AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, builtin,
+};
+use crate::model::{Fencing, JobState};
 use crate::text::{channel_problem, clean, did_you_mean};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -23,16 +25,23 @@ impl Profile {
             let message = e.message().replacen("unknown variant", "unknown name", 1);
             fail(format!("{place}{}{}", clean(&message), nearest(e.message())))
         };
-        let is_of_library = text
-            .parse::<toml::Table>()
-            .is_ok_and(|t| ["library", "job", "like"].iter().any(|key| t.contains_key(*key)));
-        let profile: Self = if is_of_library {
+        let profile: Self = if text.parse::<toml::Table>().is_ok_and(|keys| is_in_sql(&keys)) {
             super::like::read_library(text).map_err(unreadable)?.into_profile().map_err(fail)?
         } else {
-            toml::from_str(text).map_err(unreadable)?
+            let layout = toml::from_str::<Layout>(text).map_err(unreadable)?;
+            layout.problem().map_or(Ok(()), |problem| Err(fail(problem)))?;
+            layout.into_profile()
         };
         profile.check().map_err(fail)?;
         Ok(profile)
+    }
+
+    /// A profile that's guessed from the table when its queue is opened. The name is written as in SQL.
+    pub(crate) fn to_guess(table: &str) -> Self {
+        let name = Some(clean(table));
+        let (schema, table) = (Some(String::new()), table.to_owned());
+        Layout { name, schema, table, is_guessed: true, is_only_a_name: true, ..Layout::default() }
+            .into_profile()
     }
 
     /// Finds a built-in profile by name. If there is none, treats the name as a file path.
@@ -74,6 +83,9 @@ impl Profile {
         if let Some(library) = &self.library {
             return library.problem().map_or(Ok(()), Err);
         }
+        if !self.is_plain() {
+            return Ok(());
+        }
         if matches!(self.fencing, Fencing::Ignored | Fencing::May | Fencing::Will) {
             return Err("fencing: a table that pgwake's workers use needs token, holder-attempts or none"
                 .to_owned());
@@ -108,8 +120,148 @@ impl Profile {
     }
 }
 
+/// Whether a profile has the form that describes its table in SQL.
+fn is_in_sql(keys: &toml::Table) -> bool {
+    let ready = keys.get("states").and_then(|states| states.get("ready"));
+    let is_condition = |ready: &toml::Value| {
+        let text = ready.as_str().map_or_else(|| ready.to_string(), str::to_lowercase);
+        text.contains(['=', '<', '>', '(']) || text.contains(" is ") || text.starts_with("not ")
+    };
+    ["library", "job", "lease", "like"].iter().any(|key| keys.contains_key(*key))
+        || !keys.contains_key("columns") && ready.is_some_and(is_condition)
+}
+
+/// Schema and table. Without a schema of its own, the table may be written as `schema.table`.
+fn split_table(schema: Option<String>, table: String) -> (Option<String>, String) {
+    match table.split_once('.').filter(|_| schema.is_none()) {
+        Some((schema, table)) => (Some(schema.to_owned()), table.to_owned()),
+        None => (schema, table),
+    }
+}
+
+impl Layout {
+    fn problem(&self) -> Option<String> {
+        let lacks = self.lacks_for_work();
+        if self.fencing.is_some() && !lacks.is_empty() {
+            return Some(format!("fencing is for pgwake's workers, which also need {}", lacks.join(", ")));
+        }
+        let markers = [Role::LockedAt, Role::FailedAt, Role::CancelledAt, Role::DeletedAt];
+        if let Some(role) = markers.iter().find(|role| self.fencing.is_some() && self.has(**role)) {
+            return Some(format!(
+                "columns.{}: pgwake's workers don't know it; remove it, or fencing",
+                role.key()
+            ));
+        }
+        if self.fencing.is_some() && (self.conditions != Default::default() || !self.unknown.is_empty()) {
+            return Some(
+                "pgwake's workers don't know [conditions] and [unknown]; remove them, or fencing"
+                    .to_owned(),
+            );
+        }
+        let may_be_many = |role: &Role| matches!(role, Role::Id | Role::RunAt);
+        if let Some(role) = Role::ALL.iter().find(|role| !may_be_many(role) && self.all(**role).len() > 1) {
+            return Some(format!("columns.{}: must be one column, not a list", role.key()));
+        }
+        let is_marked = [Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil, Role::RunAt];
+        let has_words = self.has(Role::Status) || !self.states.is_empty();
+        let says_what_waits = match has_words {
+            true => !self.words(JobState::Ready).is_empty(),
+            false => is_marked.iter().any(|role| self.has(*role)),
+        };
+        if !says_what_waits {
+            return Some(
+                "states.ready: missing; give the word or the condition for waiting jobs".to_owned(),
+            );
+        }
+        // A plain profile may have one word for done and failed jobs.
+        let words = STATES.iter().filter(|_| self.fencing.is_none()).flat_map(|state| self.words(*state));
+        let words: Vec<&String> = words.collect();
+        let twice = words.iter().enumerate().find(|(at, word)| words[..*at].contains(word))?;
+        Some(format!("states: {} is listed twice", clean(twice.1)))
+    }
+
+    pub(in crate::queue) fn into_profile(self) -> Profile {
+        let column = |role| self.column(role).map(str::to_owned);
+        let word = |state| self.words(state).first().cloned();
+        let (schema, table) = split_table(self.schema.clone(), self.table.clone());
+        Profile {
+            name: self.name.clone().unwrap_or_else(|| default_name(schema.as_deref(), &table)),
+            schema: schema.unwrap_or_else(|| "public".to_owned()),
+            table,
+            channel: self.channel.clone(),
+            fencing: self.fencing.unwrap_or(Fencing::May),
+            attempts_count: self.attempts_count.unwrap_or(AttemptsCount::Claims),
+            columns: Columns {
+                id: column(Role::Id).unwrap_or_default(),
+                status: column(Role::Status).unwrap_or_default(),
+                run_at: column(Role::RunAt).unwrap_or_default(),
+                run_at_unset: column(Role::RunAtUnset),
+                created_at: column(Role::CreatedAt),
+                job_type: column(Role::JobType),
+                payload: column(Role::Payload),
+                key: column(Role::Key),
+                idempotency_key: column(Role::IdempotencyKey),
+                attempts: column(Role::Attempts),
+                max_attempts: column(Role::MaxAttempts),
+                expiries: column(Role::Expiries),
+                locked_by: column(Role::LockedBy),
+                locked_until: column(Role::LockedUntil),
+                lease_token: column(Role::LeaseToken),
+                last_error: column(Role::LastError),
+                started_at: column(Role::StartedAt),
+                finished_at: column(Role::FinishedAt),
+                done_at: column(Role::DoneAt),
+            },
+            states: States {
+                ready: word(JobState::Ready).unwrap_or_default(),
+                running: word(JobState::Running).unwrap_or_default(),
+                done: word(JobState::Done).unwrap_or_default(),
+                failed: word(JobState::Failed).unwrap_or_default(),
+                cancelled: word(JobState::Cancelled),
+            },
+            library: None,
+            also: Vec::new(),
+            only_queue: None,
+            optional: false,
+            is_newly_known: false,
+            layout: Some(Box::new(self)),
+        }
+    }
+}
+
+/// The table's name, unless a profile with that name would replace a built-in one.
+fn default_name(schema: Option<&str>, table: &str) -> String {
+    match BUILTIN.iter().any(|(name, _)| *name == table) {
+        true => clean(&format!("{}.{table}", schema.unwrap_or("public"))),
+        false => clean(table),
+    }
+}
+
 impl Library {
+    /// An application's table needs only `table` and `states.ready`.
+    fn add_defaults(&mut self) {
+        let schema = Some(take(&mut self.schema)).filter(|schema| !schema.is_empty());
+        let (schema, table) = split_table(schema, take(&mut self.table));
+        if self.name.is_empty() {
+            self.name = default_name(schema.as_deref(), &table);
+        }
+        (self.schema, self.table) = (schema.unwrap_or_default(), table);
+        self.fencing.get_or_insert(Fencing::May);
+        if self.job.run_at.is_empty() {
+            NO_TIME.clone_into(&mut self.job.run_at);
+        }
+        for state in [JobState::Scheduled, JobState::Running, JobState::Failed] {
+            if self.sources(state).is_empty() {
+                let why = format!("the profile doesn't say which jobs are {}", state.word());
+                self.unknown.entry(state).or_insert(why);
+            }
+        }
+    }
+
     fn into_profile(mut self) -> Result<Profile, String> {
+        if self.is_of_application() {
+            self.add_defaults();
+        }
         Ok(Profile {
             name: take(&mut self.name),
             schema: take(&mut self.schema),
@@ -123,6 +275,8 @@ impl Library {
             also: Vec::new(),
             only_queue: None,
             optional: false,
+            layout: None,
+            is_newly_known: false,
         })
     }
 }

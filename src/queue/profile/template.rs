@@ -6,6 +6,9 @@ use crate::text::{change_strings, qualified, quote_ident};
 /// Placeholder for a job's id until a statement is built. No PostgreSQL identifier can contain a NUL.
 pub(in crate::queue) const JOB_ID: &str = "\0";
 
+/// Placeholder for the present, until the zone of the table is known.
+const NOW: &str = "\0now\0";
+
 impl Profile {
     /// Whether each queue has its own table, named after it.
     pub fn has_table_per_queue(&self) -> bool {
@@ -62,7 +65,7 @@ impl Library {
             ("{schema_literal}", quote_ident(schema).replace('\'', "''")),
             ("{table}", qualified(schema, table)),
             ("{*}", star.to_owned()),
-            ("{now}", self.now()),
+            ("{now}", if self.zone_by.is_some() { NOW.to_owned() } else { self.now() }),
             ("{id}", JOB_ID.to_owned()),
         ];
         let mut all = serde_json::to_value(self).ok()?;
@@ -72,6 +75,16 @@ impl Library {
             Some(fill_placeholders(&fill_placeholders(text, &pieces), &names))
         });
         serde_json::from_value(all).ok()
+    }
+
+    /// Gives a profile with `zone_by` its zone.
+    pub(in crate::queue) fn set_zone(&mut self, zone: Option<String>) {
+        self.zone = zone;
+        let (now, mut all) = (self.now(), serde_json::to_value(&*self).unwrap_or_default());
+        change_strings(&mut all, &|text| text.contains(NOW).then(|| text.replace(NOW, &now)));
+        if let Ok(filled) = serde_json::from_value(all) {
+            *self = filled;
+        }
     }
 
     /// The condition that finds the job whose id this SQL expression returns.

@@ -1,6 +1,7 @@
 //! Statements about jobs that can't start or keep coming back, and about a library's workers.
 
 use super::history::{HistorySource, first_line};
+use super::other_states::OtherStatesSource;
 use super::{ID, LibraryBuilder, NAME};
 use crate::model::{Attempts, JobState, Repeater};
 use crate::queue::missing_indexes::{MissingFigures, Part};
@@ -18,6 +19,8 @@ pub(in crate::queue) struct ActivityStatements {
     pub history: Vec<HistorySource>,
     /// Alternatives, the best first.
     pub held_back: Vec<HeldBackSource>,
+    /// Alternatives, the best first.
+    pub other_states: Vec<OtherStatesSource>,
     pub repeats: String,
     pub overdue: String,
     pub became_due: String,
@@ -35,7 +38,8 @@ impl ActivityStatements {
     pub(super) fn named(&self) -> Vec<(String, &str)> {
         let history = self.history.iter().map(|source| ("attempts", &source.statement));
         let held_back = self.held_back.iter().map(|source| ("held_back", &source.of_queue));
-        let numbered = history.zip(1..).chain(held_back.zip(1..));
+        let other_states = self.other_states.iter().map(|source| ("other_states", &source.statement));
+        let numbered = history.zip(1..).chain(held_back.zip(1..)).chain(other_states.zip(1..));
         let mut all: Vec<_> =
             numbered.map(|((name, sql), n)| (format!("{name}_{n}"), sql.as_str())).collect();
         let others = [
@@ -59,6 +63,7 @@ impl LibraryBuilder<'_> {
         ActivityStatements {
             history: self.history_sources(missing),
             held_back: blocked.into_iter().filter_map(|blocked| self.held_back(blocked, missing)).collect(),
+            other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
             repeats: self.repeats(missing),
             overdue: self.overdue(),
             became_due: self.became_due(missing),

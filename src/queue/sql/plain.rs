@@ -7,7 +7,7 @@ use super::due_rows::{DUE_NOW, Listed, Params, nested};
 use super::library::lockers_of;
 use super::{Builder, MAX_ATTEMPTS};
 use crate::model::{JobAction, JobState};
-use crate::queue::profile::{ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
+use crate::queue::profile::{APPLICATION_SCAN, ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
 use crate::text::{clean, quote_ident, quote_literal};
 
 /// Number of characters of the previous error that are kept when an operator gives up on a job.
@@ -34,7 +34,15 @@ impl Builder<'_> {
             let is_cancelled = format!("{} = {}", p.status(), quote_literal(cancelled));
             states.insert(JobState::Cancelled, rows(is_cancelled, Some(p.id())));
         }
+        self.add_further_words(&mut states);
+        let is_foreign = p.schema != "pgwake";
+        let (status, due) = (quote_ident(&c.status), quote_ident(&c.run_at));
+        let index = format!("create index concurrently on {} ({status}, {due})", p.relation());
         Library {
+            other_states: Some(is_foreign),
+            known_rows: Some(self.has_known_word()),
+            scan_up_to: is_foreign.then_some(APPLICATION_SCAN),
+            index: if is_foreign { Library::one_index(&index) } else { BTreeMap::new() },
             job: JobSql {
                 by_id: format!("{id} = {JOB_ID}::{}", self.types.id),
                 status: Some(p.status()),
@@ -72,6 +80,36 @@ impl Builder<'_> {
             wake: Some("'ready'".to_owned()),
             ..Library::default()
         }
+    }
+
+    fn further_words(&self) -> impl Iterator<Item = (JobState, &String)> {
+        let of = |state| {
+            self.p.layout.iter().flat_map(move |l| l.further_words(state)).map(move |word| (state, word))
+        };
+        JobState::ALL.into_iter().flat_map(of)
+    }
+
+    /// Workers know only the first word of each state. The others are for watching.
+    fn add_further_words(&self, states: &mut BTreeMap<JobState, Vec<RowSource>>) {
+        for (state, word) in self.further_words() {
+            let has_word = format!("{} = {}", self.p.status(), quote_literal(word));
+            let mut add = |state, condition| {
+                states.entry(state).or_default().push(RowSource { condition, ..RowSource::default() });
+            };
+            if state == JobState::Ready {
+                add(JobState::Ready, format!("{has_word} and {} <= now()", self.p.run_at()));
+                add(JobState::Scheduled, format!("{has_word} and {} > now()", self.p.run_at()));
+            } else {
+                add(state, has_word);
+            }
+        }
+    }
+
+    fn has_known_word(&self) -> String {
+        let s = &self.p.states;
+        let words = [&s.ready, &s.running, &s.done, &s.failed].into_iter().chain(&s.cancelled);
+        let words = words.chain(self.further_words().map(|(_, word)| word)).map(|word| quote_literal(word));
+        format!("{} in ({})", self.p.status(), words.collect::<Vec<_>>().join(", "))
     }
 
     /// In a table that counts claims, earlier attempts without an error had no result.

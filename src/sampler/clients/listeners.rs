@@ -12,6 +12,7 @@ use tokio_postgres::types::Type;
 use crate::model::Reconnected;
 use crate::postgres::{Error, Fields, Param, Session, raw_text};
 use crate::queue::Queue;
+use crate::text::{channel_after, without_line_comments};
 
 const MAX_SESSIONS: usize = 2000;
 /// How long a session that has ended waits for its successor.
@@ -185,9 +186,7 @@ fn parse_backend(row: &Row) -> Result<Backend, Error> {
 fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Option<Listener> {
     let (mut channels, mut ran_listen) = known.map(|l| (l.channels, l.ran_listen)).unwrap_or_default();
     let mut does_nothing_else = false;
-    // Comments go first, because they may contain a semicolon.
-    let lines = backend.statement.lines().filter(|line| !line.trim_start().starts_with("--"));
-    for statement in lines.collect::<Vec<_>>().join("\n").split(';') {
+    for statement in without_line_comments(&backend.statement).split(';') {
         if let Some(channel) = channel_after("unlisten", statement) {
             channels.retain(|known| channel != "*" && *known != channel);
         } else if let Some(channel) = channel_after("listen", statement) {
@@ -206,26 +205,6 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
         does_nothing_else,
         seen_at: now,
     })
-}
-
-/// The channel of a statement that begins with `keyword`. Manual: "Identifiers and Key Words".
-fn channel_after(keyword: &str, statement: &str) -> Option<String> {
-    let mut statement = statement.trim_start();
-    if statement.starts_with("/*") {
-        statement = statement.split_once("*/")?.1.trim_start();
-    }
-    let (first, rest) = statement.split_at_checked(keyword.len())?;
-    if !first.eq_ignore_ascii_case(keyword) || !rest.starts_with(|c: char| c.is_whitespace() || c == '"') {
-        return None;
-    }
-    match rest.trim_start().strip_prefix('"') {
-        Some(quoted) => Some(quoted.split_once('"')?.0.to_owned()),
-        None => Some(
-            rest.split(|c: char| c.is_whitespace() || c == '/')
-                .find(|w| !w.is_empty())?
-                .to_ascii_lowercase(),
-        ),
-    }
 }
 
 /// Whether a session that listens on these channels works on the queue. Libraries listen on several channels, and

@@ -135,7 +135,7 @@ fn words(statement: &str) -> BTreeSet<String> {
 fn is_claim(words: &BTreeSet<String>, profile: &Profile) -> bool {
     let table = profile.table.to_lowercase();
     let names = [format!("{}.{table}", profile.schema.to_lowercase()), table];
-    if profile.library.is_none() {
+    if profile.is_of_application() {
         return names.iter().any(|name| words.contains(name));
     }
     // A library may claim from the table's default partition.

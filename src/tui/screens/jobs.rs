@@ -276,6 +276,13 @@ fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
         (Some(JobState::Failed | JobState::Done | JobState::Cancelled | JobState::Blocked), _) => {
             "—".to_owned()
         }
+        (_, None)
+            if ui.app.sample().is_some_and(|s| {
+                if running { s.ways.lacks_lease_ends } else { s.ways.lacks_due_times }
+            }) =>
+        {
+            "—".to_owned()
+        }
         (_, None) => "never".to_owned(),
         (_, Some(s)) if s > 0.0 && running => format!("{} left", whole_seconds(s)),
         (_, Some(s)) if s > 0.0 => format!("in {}", whole_seconds(s)),

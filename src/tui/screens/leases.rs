@@ -50,7 +50,11 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
 pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> [Piece; 2] {
     let [held, expired] =
         [&s.counts.running, &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
-    let role = if s.counts.expired.current() == Some(&0) { Role::Dim } else { Role::Critical };
+    let role = if s.counts.expired.current() == Some(&0) || s.ways.lacks_lease_ends {
+        Role::Dim
+    } else {
+        Role::Critical
+    };
     [ui.piece(format!(" · {held} running"), Role::Dim), ui.piece(format!(" · {expired} expired"), role)]
 }
 

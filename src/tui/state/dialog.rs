@@ -5,6 +5,7 @@ use super::lists::WorkerLine;
 pub use super::operation_popup::Popup;
 use super::outcome::Item;
 use super::sessions::{Held, SessionLine};
+use super::table_view::TableView;
 use crate::config::Keymap;
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
@@ -43,6 +44,7 @@ pub enum Dialog {
     Session(Box<SessionLine>),
     Job(Box<JobView>),
     Operation(Box<Popup>),
+    Table(Box<TableView>),
     Text {
         title: String,
         lines: Vec<String>,
@@ -126,6 +128,7 @@ impl Dialog {
             Self::Job(view) => job_key(view, key, keys),
             Self::Session(_) if is(Action::CancelQuery) || is(Action::Terminate) => Outcome::CloseAndHandle,
             Self::Operation(popup) => popup.key(key),
+            Self::Table(view) => view.key(key),
             Self::Text { intent: Some(intent), .. } => match key {
                 Key::Enter | Key::Char('y') => Outcome::CloseAndSend(intent.clone()),
                 Key::Esc | Key::Char('n' | 'q') => Outcome::Close,

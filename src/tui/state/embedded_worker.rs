@@ -2,10 +2,29 @@
 
 use super::dialog::Dialog;
 use super::{App, WorkerSetup, notice, refuse};
-use crate::model::{Embedded, Intent, Now, QueueFacts};
+use crate::config::keys::Action;
+use crate::model::{Embedded, FoundHandler, Intent, Now, QueueFacts};
 use crate::text::clean;
 
 const HOW_TO_CHOOSE: &str = "queues in [worker] of the configuration file, or --work-on";
+
+const NO_HANDLER: &str = "No worker configured";
+
+/// Takes the handler that the configuration file names by now, and goes on with the key that asked for it.
+pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) {
+    app.setup.worker = WorkerSetup::Available { handler: found.name };
+    app.setup.runs = found.runs;
+    if app.setup.worker_queues.is_empty() {
+        app.setup.worker_queues = found.queues;
+    }
+    if app
+        .dialog
+        .take_if(|dialog| matches!(dialog, Dialog::Text { title, .. } if title == NO_HANDLER))
+        .is_some()
+    {
+        toggle_worker(app, now);
+    }
+}
 
 pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
     // the worker in a recording can't be controlled
@@ -21,11 +40,26 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
         notice(app, "the worker is stopping and giving back its jobs", now);
         return None;
     }
+    if app.setup.worker_queues.is_empty() && app.facts().is_some_and(|facts| facts.is_guessed) {
+        let key = app.keys().key_text(Action::Table);
+        let why = format!(
+            "pgwake has only guessed how to read this table. Press {key} to check that, and save it."
+        );
+        app.dialog = Some(explanation("Can't start a worker here", vec![why]));
+        return None;
+    }
+    // A handler wouldn't help.
+    if let Some(lines) = queues_to_serve(app).err().filter(|_| !can_work_here(app)) {
+        app.dialog = Some(explanation("Can't start a worker here", lines));
+        return None;
+    }
     match app.setup.worker.clone() {
         WorkerSetup::Unavailable { how } => {
             let why =
                 "A worker needs a handler. Without one, jobs would be marked as done without being run.";
-            app.dialog = Some(explanation("No worker configured", vec![why.to_owned(), how]));
+            let lines = [why].into_iter().chain(how.lines()).map(str::to_owned).collect();
+            app.dialog = Some(explanation(NO_HANDLER, lines));
+            return app.playing.is_none().then_some(Intent::FindHandler);
         }
         WorkerSetup::Available { handler } => {
             if let Some(why) = app.refusal() {
@@ -39,6 +73,11 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
         }
     }
     None
+}
+
+/// Whether a worker could serve the queue on the screen, or has others to serve.
+pub(in crate::tui) fn can_work_here(app: &App) -> bool {
+    !app.setup.worker_queues.is_empty() || app.facts().is_none_or(|facts| facts.library.is_none())
 }
 
 /// The queues that the person or the configuration chose, or else the one on the screen. The error says why the

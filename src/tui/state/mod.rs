@@ -27,11 +27,14 @@ pub mod sessions;
 mod setup;
 pub mod start_operation;
 pub mod table;
+pub mod table_view;
+mod tables;
 mod time;
 pub mod timeline;
 mod update;
 mod world;
 
+pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
 pub use playback::Playing;
 pub use setup::{Setup, WorkerSetup};
@@ -101,6 +104,8 @@ pub struct App {
     current: usize,
     /// The queue that was shown when its table disappeared. It's shown again if it returns before the user picks another.
     awaited: Option<QueueFacts>,
+    /// The offered table that a person has chosen. It's shown as soon as it's open.
+    chosen_table: Option<String>,
     /// The queue that the sampler was last asked to read between passes.
     announced: Option<String>,
     screen: Screen,

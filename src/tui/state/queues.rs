@@ -32,6 +32,10 @@ pub(super) fn follow_queues(app: &mut App, listed: &[QueueFacts], now: Now) {
     if let Some(shown) = shown {
         move_selection(app, shown, listed, now);
     }
+    if let Some(at) = listed.iter().position(|queue| Some(&queue.relation) == app.chosen_table.as_ref()) {
+        app.chosen_table = None;
+        show_queue(app, at);
+    }
     arrange_lists(app);
 }
 

@@ -3,7 +3,7 @@
 use super::actions::{change_interval, copy_selected};
 use super::command_palette::Palette;
 use super::dialog::Dialog;
-use super::embedded_worker::toggle_worker;
+use super::embedded_worker::{on_handler, toggle_worker};
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lists::{List, arrange};
@@ -13,12 +13,14 @@ use super::navigation::{
 };
 use super::outcome::{Item, Outcome};
 use super::queues::{announce_shown, follow_queues};
+use super::tables::{explain_table, on_table_event};
 use super::time::step_in_time;
 use super::{App, JobsView, Msg, QueueState, Screen, start_operation};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::{Level, Phase};
 use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Guide, Intent, JobAction, Link, Now, Operation,
+    TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
@@ -121,6 +123,8 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             return on_answer(app, answer, now).into_iter().collect();
         }
         Event::Guide(guide) => on_guide(app, guide, now),
+        Event::Table(event) => on_table_event(app, event, now),
+        Event::Handler(handler) => on_handler(app, handler, now),
         Event::Note(_) | Event::Plan(_) => {}
     }
     if app.frozen.is_none() {
@@ -267,7 +271,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
     }
     let intent = intent?;
     let refusal = match &intent {
-        Intent::Stop | Intent::Fault(_) | Intent::Lesson(_) | Intent::Job { .. } => None,
+        Intent::Stop | Intent::Fault(_) | Intent::Lesson(_) | Intent::Job { .. } | Intent::Table(_) => None,
         Intent::Run(preview) if matches!(preview.operation, Operation::End { .. }) => {
             app.connection_refusal()
         }
@@ -279,6 +283,9 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
         app.world.log.record(&Event::Action(refused.clone()), now);
         on_operation_event(app, &refused, now);
         return None;
+    }
+    if let Intent::Table(TableIntent::Watch { relation }) = &intent {
+        app.chosen_table = Some(relation.clone());
     }
     if let Intent::StartWorker { queues } = &intent {
         app.world.worker_queues.clone_from(queues);
@@ -318,6 +325,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::SampleFaster => return change_interval(app, true, now),
         Action::SampleSlower => return change_interval(app, false, now),
         Action::NextQueue => next_queue(app, now),
+        Action::Table => return explain_table(app, now),
         Action::Theme => set_theme(app, app.theme.wrapping_add(1), now),
         Action::Palette => {
             // a command chosen in the palette applies to the row that's selected now

@@ -12,7 +12,8 @@ use super::timeline::Steps;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, QueueAlerts};
 use crate::model::{
-    Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, QueueFacts, Role, Sample, Server, Wake,
+    Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, Offer, QueueFacts, Role, Sample, Server,
+    Wake,
 };
 
 #[derive(Clone, Debug, Default)]
@@ -92,6 +93,10 @@ pub struct World {
     pub queues: Vec<QueueState>,
     /// Names of the queues that have disappeared. Their figures may still be on the way.
     pub(super) gone: HashSet<String>,
+    /// Tables that look like queues, and aren't shown.
+    pub offers: Vec<Offer>,
+    /// Channels on which a wake-up has arrived.
+    heard_on: HashSet<String>,
     pub log: Log,
     /// Demo only: the panel that explains the current lesson or injected fault, and when it opened (monotonic).
     pub guide: Option<(Guide, Duration)>,
@@ -129,7 +134,15 @@ impl World {
         facts.is_none_or(|facts| facts.all_channels().any(|name| self.channels.iter().any(|c| c == name)))
     }
 
+    /// Whether the queue has a channel, and something shows that it's in use.
+    pub(crate) fn knows_channel(&self, facts: &QueueFacts) -> bool {
+        facts.all_channels().any(|channel| !facts.is_channel_assumed || self.heard_on.contains(channel))
+    }
+
     pub(super) fn count_wakeups(&mut self, wake: &Wake, now: Now) {
+        if !self.heard_on.contains(&wake.channel) {
+            self.heard_on.insert(wake.channel.clone());
+        }
         let facts = self.server.as_ref().map_or(&[][..], |s| s.queues.as_slice());
         let of = facts.iter().filter(|f| f.all_channels().any(|c| c == wake.channel));
         for name in of.map(|f| f.name.as_str()) {

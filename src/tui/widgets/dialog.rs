@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
-use super::{alerts, details, operation, session};
+use super::{alerts, details, operation, session, table_reading};
 use crate::diagnosis::FINDINGS;
 use crate::model::Intent;
 use crate::text::{fit, width};
@@ -26,6 +26,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
         Dialog::Session(s) => ("Session".to_owned(), session::rows(ui, s, cells), Role::Focus),
         Dialog::Job(view) => (format!("Job {}", view.id), details::job(ui, view, cells, room), Role::Focus),
         Dialog::Operation(popup) => (popup.title(), operation::rows(ui, popup, cells, room), Role::Warn),
+        Dialog::Table(view) => {
+            (table_reading::title(view), table_reading::rows(ui, view, cells, room), Role::Focus)
+        }
         Dialog::Text { title, lines, intent } => {
             let (keys, role) = match intent {
                 Some(_) => (&[("Enter", "yes"), ("Esc", "no")][..], Role::Warn),

@@ -22,6 +22,9 @@ pub(in crate::tui) fn expiry_bar(
     let stale = is_old(ui, |s| &s.holders);
     let style = |role| ui.style(if stale { Role::Dim } else { role });
     let Some(expires) = expires else {
+        if ui.app.sample().is_some_and(|sample| sample.ways.lacks_lease_ends) {
+            return vec![("— not recorded".to_owned(), style(Role::Dim))];
+        }
         return vec![("○ never expires".to_owned(), style(Role::Warn))];
     };
     let left = (expires - now).as_seconds_f64();

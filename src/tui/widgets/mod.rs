@@ -13,4 +13,5 @@ pub(super) mod operation;
 pub(super) mod reading;
 pub(super) mod rows;
 pub(super) mod session;
+mod table_reading;
 pub(super) mod vitals;

@@ -1,0 +1,195 @@
+//! Looks for queues in tables that no profile describes, and says what to try if there are none.
+
+use std::io::IsTerminal;
+
+use super::{Connect, Failure, print_err, print_warnings, settings};
+use crate::postgres::{Conninfo, Error, Purpose, Session};
+use crate::queue::profile::Profile;
+use crate::queue::{self, Candidates, Draft, Queue};
+use crate::sampler::Setup;
+use crate::text::{clean, quote_shell};
+
+/// Number of tables that get a line of their own.
+const NAMED: usize = 5;
+
+/// A session for looking at tables. A locked table holds it up only briefly.
+pub(super) async fn connect(conninfo: &Conninfo) -> Result<Session, Error> {
+    let session = Session::connect(conninfo, Purpose::Stats).await?;
+    session.set(&[("lock_timeout", "'100ms'"), ("statement_timeout", "'3s'")]).await?;
+    Ok(session)
+}
+
+/// Finds the tables that look like queues, apart from those of `open` queues. Their names differ from all others.
+pub(super) async fn find_tables(
+    session: &Session,
+    open: &[Queue],
+    profiles: &[Profile],
+) -> Result<Candidates, Error> {
+    // A guess would get the states of a library's unsupported release wrong.
+    let unsupported = queue::unsupported_releases(session).await.unwrap_or_default();
+    let is_known = |schema: &str, table: &str| {
+        let is_unsupported = unsupported.iter().any(|release| {
+            let prefix = release.table.split_inclusive('_').next().unwrap_or_default();
+            release.schema == schema && (schema != "public" || table.starts_with(prefix))
+        });
+        is_unsupported || open.iter().any(|queue| queue.has_table(schema, table))
+    };
+    let mut found = Box::pin(Candidates::find(session, &is_known, open.is_empty())).await?;
+    let mut taken: Vec<String> = profiles.iter().map(|profile| profile.name.clone()).collect();
+    taken.extend(open.iter().map(|queue| queue.name().to_owned()));
+    for draft in &mut found.drafts {
+        draft.choose_name(&|name| is_builtin(name) || taken.iter().any(|other| other == name));
+        taken.push(draft.name().to_owned());
+    }
+    Ok(found)
+}
+
+pub(super) fn is_builtin(name: &str) -> bool {
+    queue::profile::BUILTIN.iter().any(|(known, _)| *known == name)
+}
+
+/// Whether pgwake looks for any queue, because the user has named none.
+pub(super) fn is_search(connect: &Connect, profiles: &[Profile]) -> bool {
+    connect.queue.is_none() && profiles.iter().all(|profile| profile.optional)
+}
+
+/// Takes the failure of a command that only watches. If that was for lack of a queue, adds the tables that surely are
+/// queues to `setup`, so that the command can try again.
+pub(super) async fn add_guesses(
+    connect: &Connect,
+    setup: &mut Setup,
+    failure: Failure,
+) -> Result<Candidates, Failure> {
+    if failure.no_queue_in.is_none() {
+        return Err(failure);
+    }
+    let session = self::connect(&setup.conninfo).await?;
+    let found = find_tables(&session, &[], &setup.profiles).await?;
+    let is_wanted = |draft: &&Draft| connect.queue.as_ref().is_none_or(|name| name == draft.name());
+    let guessed = found.sure().filter(is_wanted).map(|draft| Profile { optional: true, ..draft.profile() });
+    let guessed: Vec<Profile> = guessed.collect();
+    if guessed.is_empty() {
+        return Err(describe_nothing(connect, &setup.conninfo, &session, found).await);
+    }
+    setup.profiles.extend(guessed);
+    print_warnings(&left_out(&found));
+    Ok(found)
+}
+
+fn left_out(found: &Candidates) -> Vec<String> {
+    let unread = found.unread.iter().take(NAMED);
+    let unread = unread.map(|(table, why)| format!("{table} looks like a queue, but can't be read: {why}"));
+    let cut = found
+        .is_cut
+        .then(|| "more tables look like queues than are shown; name one with --table".to_owned());
+    unread.chain(cut).collect()
+}
+
+/// Names the other tables that look like queues, beside the `open` ones that `status` has printed.
+pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Queue]) {
+    let options = settings::same_database(connect, &setup.conninfo, &setup.conninfo.dbname);
+    if let Some(guessed) = open.iter().find(|queue| queue.profile().is_guessed()) {
+        let table = quote_shell(&guessed.profile().typed_table());
+        print_err(format_args!(
+            "pgwake: to see how a guessed table is read: pgwake profile suggest{options} {table}"
+        ));
+        return;
+    }
+    let Ok(session) = self::connect(&setup.conninfo).await else { return };
+    let Ok(found) = find_tables(&session, open, &setup.profiles).await else { return };
+    let of_frameworks = queue::list_newly_known(&session, &setup.profiles, open).await.unwrap_or_default();
+    for profile in of_frameworks.iter().take(NAMED) {
+        let (table, name) = (profile.typed_table(), profile.name.split(':').next().unwrap_or_default());
+        print_err(format_args!("pgwake: {table} is a queue, too: pgwake status{options} --profile {name}"));
+    }
+    let is_other = |draft: &&Draft| of_frameworks.iter().all(|profile| !draft.is_table_of(profile));
+    for table in found.sure().filter(is_other).take(NAMED).map(Draft::table) {
+        let command = format!("pgwake status{options} --table {}", quote_shell(&table));
+        print_err(format_args!("pgwake: {table} looks like a queue, too: {command}"));
+    }
+}
+
+/// Adds what to try to a failure that's for lack of a queue.
+pub(super) async fn explain(connect: &Connect, failure: Failure) -> Failure {
+    let Some(conninfo) = &failure.no_queue_in else { return failure };
+    let Ok(session) = self::connect(conninfo).await else { return failure };
+    let Ok(found) = find_tables(&session, &[], &[]).await else { return failure };
+    describe_nothing(connect, conninfo, &session, found).await
+}
+
+async fn describe_nothing(
+    connect: &Connect,
+    conninfo: &Conninfo,
+    session: &Session,
+    found: Candidates,
+) -> Failure {
+    let mut notes = [queue::release_warnings(session, &[]).await, left_out(&found)].concat();
+    let is_untrusted = |(_, error): &(String, Error)| matches!(error, Error::Untrusted(_));
+    let has_sure = found.sure().next().is_some();
+    let Candidates { drafts, unread, .. } = found;
+    if let Some((_, error)) = unread.into_iter().find(is_untrusted).filter(|_| !has_sure) {
+        // This asks whether to trust the owner.
+        return Failure::failed(error);
+    }
+    let here = settings::same_database(connect, conninfo, &conninfo.dbname);
+    let (sure, close): (Vec<Draft>, Vec<Draft>) =
+        drafts.into_iter().partition(|draft| draft.doubt().is_none());
+    let list = |names: Vec<String>| {
+        const NAMED: usize = 20;
+        let more =
+            if names.len() > NAMED { format!(" and {} more", names.len() - NAMED) } else { String::new() };
+        names[..names.len().min(NAMED)].join(", ") + &more
+    };
+    if let Some(first) = sure.first() {
+        let (tables, first) = (list(sure.iter().map(Draft::table).collect()), quote_shell(&first.table()));
+        notes.push(format!("tables that look like queues: {tables}"));
+        notes.push(format!("this command doesn't guess, so name one with `--table {first}`"));
+        notes.push(format!("or check how it's read, and save a profile: run `pgwake{here}`, and press e"));
+    } else {
+        if let Some(first) = close.first() {
+            let with_doubt =
+                |draft: &Draft| format!("{} ({})", draft.table(), draft.doubt().unwrap_or_default());
+            notes.push(format!("tables that came close: {}", list(close.iter().map(with_doubt).collect())));
+            notes.push(format!("to look at one: `pgwake{here} --table {}`", quote_shell(&first.table())));
+        }
+        let others = other_databases(session).await.unwrap_or_default();
+        if let Some(first) = others.first() {
+            let there = settings::same_database(connect, conninfo, first);
+            notes.push(format!(
+                "other databases here: {}",
+                list(others.iter().map(|name| clean(name)).collect())
+            ));
+            notes.push(format!("to look into one: `pgwake{there}`"));
+        }
+        notes.push("for a table of your own: --table NAME, or --profile FILE".to_owned());
+        notes.push("to try pgwake without a queue: `pgwake demo`".to_owned());
+        notes.push(format!("to start a new, empty queue: `pgwake migrate{here}`"));
+    }
+    let what = if sure.is_empty() { "no job queue" } else { "no job queue with a profile" };
+    let line = format!("found {what} in database {}", clean(&conninfo.dbname));
+    Failure { notes, ..Failure::failed(line) }
+}
+
+async fn other_databases(session: &Session) -> Result<Vec<String>, Error> {
+    use crate::postgres::Fields;
+    let sql = "select datname::text from pg_database
+               where datallowconn and not datistemplate and datname <> current_database()
+                 and has_database_privilege(oid, 'connect')
+               order by datname = 'postgres', datname limit 1000";
+    session.query(sql, &[]).await?.iter().map(|row| row.field(0)).collect()
+}
+
+impl Failure {
+    /// The reason and its notes on one line.
+    pub(super) fn in_one_line(&self) -> String {
+        [std::slice::from_ref(&self.line), &self.notes].concat().join("; ")
+    }
+
+    /// For a person, each note has its own line.
+    pub(super) fn for_standard_error(&self) -> String {
+        if !std::io::stderr().is_terminal() {
+            return self.in_one_line();
+        }
+        [std::slice::from_ref(&self.line), &self.notes].concat().join("\n  ").replace('`', "")
+    }
+}

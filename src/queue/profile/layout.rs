@@ -1,0 +1,321 @@
+//! The form of a profile that names columns and the words of the state column. It's read from TOML and written as TOML.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use serde::{Deserialize, Deserializer};
+
+use crate::model::{Fencing, JobState, text_enum};
+use crate::text::clean;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum AttemptsCount {
+    /// Every claim counts, even if the worker crashes, so a job that kills its worker eventually fails.
+    Claims,
+    /// Only recorded failures count. A crash doesn't.
+    Failures,
+}
+
+text_enum! {
+    key:
+    /// The meaning of a column. `key()` is its key under `[columns]`.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Role {
+        Id = "id",
+        Status = "status",
+        RunAt = "run_at",
+        RunAtUnset = "run_at_unset",
+        CreatedAt = "created_at",
+        JobType = "job_type",
+        Payload = "payload",
+        Key = "key",
+        IdempotencyKey = "idempotency_key",
+        Attempts = "attempts",
+        MaxAttempts = "max_attempts",
+        Expiries = "expiries",
+        LockedBy = "locked_by",
+        LockedAt = "locked_at",
+        LockedUntil = "locked_until",
+        LeaseToken = "lease_token",
+        LastError = "last_error",
+        StartedAt = "started_at",
+        FinishedAt = "finished_at",
+        DoneAt = "done_at",
+        FailedAt = "failed_at",
+        CancelledAt = "cancelled_at",
+        DeletedAt = "deleted_at",
+    }
+}
+
+impl Role {
+    pub(in crate::queue) fn is_time(self) -> bool {
+        self.key().ends_with("_at") || matches!(self, Self::RunAtUnset | Self::LockedUntil)
+    }
+
+    /// Whether a boolean can stand in for the time.
+    pub(in crate::queue) fn is_marker(self) -> bool {
+        matches!(self, Self::LockedAt | Self::DoneAt | Self::FailedAt | Self::CancelledAt | Self::DeletedAt)
+    }
+}
+
+/// The order in which states are written and shown.
+pub(in crate::queue) const STATES: [JobState; 7] = [
+    JobState::Ready,
+    JobState::Scheduled,
+    JobState::Running,
+    JobState::Done,
+    JobState::Failed,
+    JobState::Cancelled,
+    JobState::Blocked,
+];
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Layout {
+    pub(in crate::queue) name: Option<String>,
+    pub(in crate::queue) schema: Option<String>,
+    pub(in crate::queue) table: String,
+    pub(in crate::queue) channel: Option<String>,
+    /// Whether the channel is only a convention, which this table may not follow.
+    #[serde(default)]
+    pub(in crate::queue) channel_is_default: bool,
+    /// With this key, pgwake's workers can claim the jobs.
+    pub(in crate::queue) fencing: Option<Fencing>,
+    pub(in crate::queue) attempts_count: Option<AttemptsCount>,
+    pub(in crate::queue) late_result: Option<String>,
+    /// The time zone of all columns without one.
+    pub(in crate::queue) zone: Option<String>,
+    #[serde(default)]
+    pub(in crate::queue) columns: BTreeMap<Role, Values>,
+    #[serde(default)]
+    pub(in crate::queue) states: BTreeMap<JobState, Values>,
+    /// The zone or unit of single columns. See [`Clock`].
+    #[serde(default)]
+    pub(in crate::queue) times: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(in crate::queue) conditions: Conditions,
+    /// States that the table doesn't record, each with the reason.
+    #[serde(default)]
+    pub(in crate::queue) unknown: BTreeMap<JobState, String>,
+    /// Whether no person has confirmed it, so that it's for watching only.
+    #[serde(skip)]
+    pub(in crate::queue) is_guessed: bool,
+    /// States for which the table has a usual word that was left unclear.
+    #[serde(skip)]
+    pub(in crate::queue) has_unclear: Vec<JobState>,
+    /// Whether `table` is a name as somebody typed it, and all the rest has yet to be guessed.
+    #[serde(skip)]
+    pub(in crate::queue) is_only_a_name: bool,
+}
+
+/// SQL for what words and marker columns can't say.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct Conditions {
+    /// Rows that would wait, but are done.
+    pub done: Option<String>,
+    /// Rows that would wait, but have failed.
+    pub failed: Option<String>,
+    /// Rows that would wait, but are in no state.
+    pub unclear: Option<String>,
+    /// Rows that a column marks as done, but that have failed.
+    pub ended_badly: Option<String>,
+}
+
+/// One value or a list. Numbers and booleans are kept as text.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::queue) struct Values(pub Vec<String>);
+
+impl<'de> Deserialize<'de> for Values {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let text = |value| match value {
+            toml::Value::String(text) => Ok(text),
+            toml::Value::Integer(_) | toml::Value::Boolean(_) => Ok(value.to_string()),
+            _ => Err(serde::de::Error::custom("expected a text, a whole number, or a list of those")),
+        };
+        match toml::Value::deserialize(from)? {
+            toml::Value::Array(all) => all.into_iter().map(text).collect::<Result<_, _>>().map(Self),
+            one => Ok(Self(vec![text(one)?])),
+        }
+    }
+}
+
+/// How a column keeps its times.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::queue) enum Clock {
+    /// With a zone, or in the zone of the session.
+    Native,
+    Zone(String),
+    /// A number since 1970, with this many units in a second.
+    Epoch(i64),
+    Unknown,
+}
+
+pub(in crate::queue) const UNITS: [(&str, i64); 3] =
+    [("seconds", 1), ("milliseconds", 1_000), ("microseconds", 1_000_000)];
+
+impl Clock {
+    /// Reads a value of `[times]`.
+    pub(in crate::queue) fn parse(text: &str, session_zone: &str) -> Self {
+        let is_utc = |zone: &str| ["utc", "etc/utc", "gmt", "etc/gmt"].contains(&&*zone.to_lowercase());
+        match UNITS.iter().find(|(name, _)| *name == text) {
+            Some((_, units)) => Self::Epoch(*units),
+            None if text == "unknown" => Self::Unknown,
+            None if text == "server" || text.eq_ignore_ascii_case(session_zone) => Self::Native,
+            None if is_utc(text) && is_utc(session_zone) => Self::Native,
+            None => Self::Zone(text.to_owned()),
+        }
+    }
+}
+
+impl Layout {
+    pub(in crate::queue) fn all(&self, role: Role) -> &[String] {
+        self.columns.get(&role).map_or(&[], |names| &names.0)
+    }
+
+    pub(in crate::queue) fn column(&self, role: Role) -> Option<&str> {
+        self.all(role).first().map(String::as_str)
+    }
+
+    pub(in crate::queue) fn has(&self, role: Role) -> bool {
+        self.column(role).is_some()
+    }
+
+    pub(in crate::queue) fn add(&mut self, role: Role, column: &str) {
+        self.columns.entry(role).or_default().0.push(column.to_owned());
+    }
+
+    /// Every column with its role.
+    pub(in crate::queue) fn roles(&self) -> impl Iterator<Item = (Role, &str)> {
+        self.columns.iter().flat_map(|(role, names)| names.0.iter().map(|name| (*role, name.as_str())))
+    }
+
+    /// The words of a state. pgwake writes the first.
+    pub(in crate::queue) fn words(&self, state: JobState) -> &[String] {
+        self.states.get(&state).map_or(&[], |words| &words.0)
+    }
+
+    pub(in crate::queue) fn state_of(&self, word: &str) -> Option<JobState> {
+        STATES.into_iter().find(|state| self.words(*state).iter().any(|known| known == word))
+    }
+
+    /// Moves a word to this state, or to none.
+    pub(in crate::queue) fn set_word(&mut self, word: &str, state: Option<JobState>) {
+        self.states.values_mut().for_each(|words| words.0.retain(|known| known != word));
+        if let Some(state) = state {
+            self.states.entry(state).or_default().0.push(word.to_owned());
+        }
+        self.states.retain(|_, words| !words.0.is_empty());
+    }
+
+    /// The words of a state beyond the first.
+    pub(in crate::queue) fn further_words(&self, state: JobState) -> &[String] {
+        let has_first = !matches!(state, JobState::Scheduled | JobState::Blocked);
+        self.words(state).get(usize::from(has_first)..).unwrap_or_default()
+    }
+
+    /// What pgwake's worker needs, and this layout lacks.
+    pub(in crate::queue) fn lacks_for_work(&self) -> Vec<String> {
+        let columns = [Role::Id, Role::Status, Role::RunAt].into_iter();
+        let columns = columns.filter(|role| self.all(*role).len() != 1);
+        let states = [JobState::Ready, JobState::Running, JobState::Done, JobState::Failed].into_iter();
+        let states = states.filter(|state| self.words(*state).is_empty());
+        let columns = columns.map(|role| format!("one column as columns.{}", role.key()));
+        columns.chain(states.map(|state| format!("states.{}", state.word()))).collect()
+    }
+
+    /// The profile as a file. `note` gives the comment for a key, such as `states.ready`.
+    pub(in crate::queue) fn to_toml(&self, note: &dyn Fn(&str) -> Option<String>) -> String {
+        let fencing = self.fencing.map(|fencing| match fencing {
+            Fencing::Token => "token",
+            Fencing::HolderAttempts => "holder-attempts",
+            _ => "none",
+        });
+        let count = self.attempts_count.map(|count| match count {
+            AttemptsCount::Claims => "claims",
+            AttemptsCount::Failures => "failures",
+        });
+        let one = |key: &str, value: Option<&str>| (key.to_owned(), value.map(toml_text));
+        let top = vec![
+            one("name", self.name.as_deref()),
+            one("schema", self.schema.as_deref()),
+            one("table", Some(&self.table)),
+            one("channel", self.channel.as_deref()),
+            one("fencing", fencing),
+            one("attempts_count", count),
+            one("late_result", self.late_result.as_deref()),
+            one("zone", self.zone.as_deref()),
+        ];
+        let conditions = vec![
+            one("done", self.conditions.done.as_deref()),
+            one("failed", self.conditions.failed.as_deref()),
+            one("unclear", self.conditions.unclear.as_deref()),
+            one("ended_badly", self.conditions.ended_badly.as_deref()),
+        ];
+        let sections = [
+            ("", top),
+            ("columns", Role::ALL.map(|role| (role.key().to_owned(), toml_list(self.all(role)))).into()),
+            ("states", STATES.map(|state| (state.word().to_owned(), toml_list(self.words(state)))).into()),
+            ("times", self.times.iter().map(|(name, how)| one(&toml_text(name), Some(how))).collect()),
+            ("conditions", conditions),
+            ("unknown", self.unknown.iter().map(|(state, why)| one(state.word(), Some(why))).collect()),
+        ];
+        sections.into_iter().map(|(name, keys)| toml_section(name, keys, note)).collect()
+    }
+}
+
+fn toml_section(
+    name: &str,
+    keys: Vec<(String, Option<String>)>,
+    note: &dyn Fn(&str) -> Option<String>,
+) -> String {
+    let mut body = String::new();
+    for (key, value) in keys {
+        let path = if name.is_empty() { key.clone() } else { format!("{name}.{key}") };
+        body.extend(note(&path).map(|text| format!("# {}\n", clean(&text))));
+        if let Some(value) = value {
+            let _ = writeln!(body, "{key} = {value}");
+        }
+    }
+    if name.is_empty() || body.is_empty() { body } else { format!("\n[{name}]\n{body}") }
+}
+
+fn toml_list(values: &[String]) -> Option<String> {
+    let texts: Vec<String> = values.iter().map(|value| toml_text(value)).collect();
+    match texts.as_slice() {
+        [] => None,
+        [one] => Some(one.clone()),
+        all => Some(format!("[{}]", all.join(", "))),
+    }
+}
+
+/// A TOML string that's safe to show: characters that [`clean`] would replace are escaped.
+fn toml_text(value: &str) -> String {
+    let escape = |c: char| match c {
+        '"' | '\\' => format!("\\{c}"),
+        c if c == ' ' || clean(&c.to_string()) == c.to_string() => c.to_string(),
+        c => format!("\\U{:08X}", u32::from(c)),
+    };
+    format!("\"{}\"", value.chars().map(escape).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_layout_with_odd_names_reads_back_as_it_was_written() {
+        let odd = "Mail \"queue\"\\\n\u{202e}";
+        let mut layout = Layout { table: odd.to_owned(), ..Layout::default() };
+        layout.add(Role::Id, "tenant");
+        layout.add(Role::Id, odd);
+        layout.set_word("0", Some(JobState::Ready));
+        layout.times.insert(odd.to_owned(), "UTC".to_owned());
+        layout.conditions.failed = Some("t.tries >= 3".to_owned());
+        let text = layout.to_toml(&|key| Some(format!("about {key}: {odd}")));
+        assert!(!text.contains('\u{202e}'), "{text}");
+        assert_eq!(toml::from_str::<Layout>(&text).unwrap(), layout);
+    }
+}

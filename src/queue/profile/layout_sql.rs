@@ -1,0 +1,422 @@
+//! Turns the columns and words of a [`Layout`] into SQL: which rows are in which state, and what their times are.
+
+use std::collections::BTreeMap;
+
+use super::JOB_ID;
+use super::creation::records_creation;
+use super::layout::{Clock, Layout, Role, STATES};
+use super::library::{JobSql, LeaseSql, Library, NO_TIME, RowSource, UnknownTimes};
+use crate::model::JobState;
+use crate::queue::shape::{Column, Kind, Shape};
+use crate::queue::vocabulary::usual_words;
+use crate::text::{clean, quote_ident, quote_literal};
+
+/// The clock of each column that holds times.
+pub(in crate::queue) type Clocks = BTreeMap<String, Clock>;
+
+/// Rows that are in one state for one reason.
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct Rule {
+    pub state: JobState,
+    pub condition: String,
+    pub basis: Basis,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::queue) enum Basis {
+    Word(String),
+    /// No row had a word for this state, so any of the usual words counts.
+    UsualWords,
+    Column(Role),
+    /// Nothing marks the row.
+    Rest,
+}
+
+/// A condition that takes rows out of those that wait.
+struct Marker {
+    /// `None`: the rows are in no state.
+    state: Option<JobState>,
+    role: Role,
+    is_set: String,
+    is_unset: String,
+}
+
+#[derive(Clone, Copy)]
+pub(in crate::queue) struct LayoutSql<'a> {
+    pub layout: &'a Layout,
+    pub shape: &'a Shape,
+    pub clocks: &'a Clocks,
+}
+
+impl<'a> LayoutSql<'a> {
+    /// Everything but the actions.
+    pub(in crate::queue) fn library(self) -> Library {
+        let mut library = Library::of_application();
+        let rules = self.rules();
+        library.known_rows = Some(any(rules.iter().map(|rule| rule.condition.clone())));
+        library.unknown = self.unknown_states(&rules);
+        for rule in rules.iter().flat_map(|rule| self.split_by_time(rule)) {
+            let source = RowSource { condition: rule.condition, ..RowSource::default() };
+            if !library.unknown.contains_key(&rule.state) {
+                library.states.entry(rule.state).or_default().push(source);
+            }
+        }
+        if library.sources(JobState::Running).is_empty()
+            && !library.unknown.contains_key(&JobState::Running)
+        {
+            let none = RowSource { condition: "false".to_owned(), ..RowSource::default() };
+            library.states.insert(JobState::Running, vec![none]);
+        }
+        library.doubtful = self.doubtful_states();
+        library.other_states =
+            Some(self.layout.has(Role::Status) || self.layout.conditions.unclear.is_some());
+        library.has = self.layout.roles().map(|(_, name)| name.to_owned()).collect();
+        library.zone = self.zone().map(str::to_owned);
+        library.late_result.clone_from(&self.layout.late_result);
+        library.wake = Some("''".to_owned());
+        (library.job, library.lease, library.index) = (self.job(), self.lease(), self.indexes());
+        library.unknown_times = UnknownTimes { due: self.due().err(), lease_end: self.lease_end().err() };
+        library
+    }
+
+    pub(in crate::queue) fn column(self, role: Role) -> Option<&'a Column> {
+        self.shape.column(self.layout.column(role)?)
+    }
+
+    /// The rules of all states. Those for waiting rows say `Ready`, whenever the rows are due.
+    pub(in crate::queue) fn rules(self) -> Vec<Rule> {
+        let deleted = self.column(Role::DeletedAt);
+        let is_kept: Vec<String> = deleted.map(|column| column.marks(false)).into_iter().collect();
+        let mut rules = Vec::new();
+        for Rule { state, condition, basis } in self.word_rules() {
+            let mut so_far = [vec![condition], is_kept.clone()].concat();
+            for marker in self.markers().into_iter().filter(|_| state == JobState::Ready) {
+                let condition = all(so_far.iter().chain([&marker.is_set]));
+                let basis = Basis::Column(marker.role);
+                rules.extend(marker.state.map(|state| Rule { state, condition, basis }));
+                so_far.push(marker.is_unset);
+            }
+            rules.push(Rule { state, condition: all(so_far.iter()), basis });
+        }
+        let basis = Basis::Column(Role::DeletedAt);
+        rules.extend(deleted.map(|c| Rule { state: JobState::Done, condition: c.marks(true), basis }));
+        rules
+    }
+
+    /// The states that rows in no state may belong to, whatever their word is.
+    fn doubtful_states(self) -> Vec<JobState> {
+        let layout = self.layout;
+        let wordless = [JobState::Running, JobState::Failed].into_iter();
+        let mut states: Vec<_> =
+            wordless.filter(|state| layout.has(Role::Status) && layout.words(*state).is_empty()).collect();
+        if layout.conditions.unclear.is_some() {
+            states.extend([JobState::Ready, JobState::Failed]);
+        }
+        // Such jobs may be waiting for a retry.
+        if layout.has_unclear.contains(&JobState::Failed) {
+            states.push(JobState::Ready);
+        }
+        states
+    }
+
+    fn word_rules(self) -> Vec<Rule> {
+        let Some(status) = self.column(Role::Status) else {
+            return vec![Rule { state: JobState::Ready, condition: String::new(), basis: Basis::Rest }];
+        };
+        let takes_any_word =
+            self.layout.is_guessed && status.kind == Kind::Text && status.labels.is_empty();
+        let example = self.layout.words(JobState::Ready).first().filter(|_| takes_any_word);
+        let mut rules = Vec::new();
+        for state in STATES {
+            let words = self.layout.words(state);
+            rules.extend(words.iter().map(|word| {
+                let condition = format!("{} = {}", status.sql(), quote_literal(word));
+                Rule { state, condition, basis: Basis::Word(word.clone()) }
+            }));
+            let usual = example.filter(|_| words.is_empty()).map(|like| usual_words(state, like));
+            let usual = usual.iter().flatten().filter(|word| self.layout.state_of(word).is_none());
+            let usual: Vec<String> = usual.map(|word| quote_literal(word)).collect();
+            // A word such as `failed` may have been left out on purpose.
+            if !usual.is_empty() && !self.layout.has_unclear.contains(&state) {
+                let condition = format!("{} in ({})", status.sql(), usual.join(", "));
+                rules.push(Rule { state, condition, basis: Basis::UsualWords });
+            }
+        }
+        rules
+    }
+
+    /// In the order in which they count. A state that has words needs no marker.
+    fn markers(self) -> Vec<Marker> {
+        let of_column = |state, role| {
+            let column = self.column(role)?;
+            Some(Marker {
+                state: Some(state),
+                role,
+                is_set: column.marks(true),
+                is_unset: column.marks(false),
+            })
+        };
+        let of_condition = |state, condition: &String| Marker {
+            state,
+            role: Role::Attempts,
+            is_set: format!("({condition})"),
+            is_unset: format!("({condition}) is not true"),
+        };
+        let can_mark = |role: &Role| self.column(*role).is_some_and(|column| column.no_mark().is_some());
+        let lock = [Role::LockedAt, Role::LockedUntil, Role::LockedBy].into_iter().find(can_mark);
+        let used_up = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts));
+        let used_up = used_up.map(|(made, most)| format!("{} >= nullif({}, 0)", made.sql(), most.sql()));
+        let conditions = &self.layout.conditions;
+        let ended = [Role::DoneAt, Role::FinishedAt].into_iter().find_map(|role| self.column(role));
+        let ended_badly = ended.zip(conditions.ended_badly.as_ref()).map(|(ended, condition)| {
+            of_condition(Some(JobState::Failed), &format!("{} and ({condition})", ended.marks(true)))
+        });
+        let by_columns = [
+            ended_badly,
+            of_column(JobState::Done, Role::DoneAt),
+            of_column(JobState::Failed, Role::FailedAt),
+            of_column(JobState::Cancelled, Role::CancelledAt),
+            of_column(JobState::Done, Role::FinishedAt).filter(|_| !self.layout.has(Role::Status)),
+            lock.and_then(|role| of_column(JobState::Running, role)),
+            used_up.map(|condition| of_condition(Some(JobState::Failed), &condition)),
+        ];
+        let is_needed = |marker: &Marker| marker.state.is_some_and(|s| self.layout.words(s).is_empty());
+        let by_conditions = [
+            (Some(JobState::Done), &conditions.done),
+            (Some(JobState::Failed), &conditions.failed),
+            (None, &conditions.unclear),
+        ];
+        let by_conditions = by_conditions.map(|(state, sql)| Some(of_condition(state, sql.as_ref()?)));
+        by_columns
+            .into_iter()
+            .flatten()
+            .filter(is_needed)
+            .chain(by_conditions.into_iter().flatten())
+            .collect()
+    }
+
+    /// Splits a rule for waiting rows into ready and scheduled ones.
+    pub(in crate::queue) fn split_by_time(self, rule: &Rule) -> Vec<Rule> {
+        let (mut is_due, mut is_later) = (Vec::new(), Vec::new());
+        for column in self.due_columns().filter(|_| rule.state == JobState::Ready) {
+            let Some(now) = self.now_in(column) else { return vec![rule.clone()] };
+            let sql = column.sql();
+            is_due.push(match column.not_null {
+                true => format!("{sql} <= {now}"),
+                false => format!("({sql} is null or {sql} <= {now})"),
+            });
+            is_later.push(format!("{sql} > {now}"));
+        }
+        if is_due.is_empty() {
+            return vec![rule.clone()];
+        }
+        let with = |state, more: &[String]| Rule {
+            state,
+            condition: all([&rule.condition].into_iter().chain(more)),
+            ..rule.clone()
+        };
+        vec![with(JobState::Ready, &is_due), with(JobState::Scheduled, &[any(is_later.into_iter())])]
+    }
+
+    /// The columns that can put a job off. The time of creation can't.
+    pub(in crate::queue) fn due_columns(self) -> impl Iterator<Item = &'a Column> {
+        let created = self.layout.column(Role::CreatedAt);
+        let names =
+            self.layout.all(Role::RunAt).iter().filter(move |name| !records_creation(name, created));
+        names.filter_map(move |name| self.shape.column(name))
+    }
+
+    pub(in crate::queue) fn unknown_states(self, rules: &[Rule]) -> BTreeMap<JobState, String> {
+        let mut unknown = self.layout.unknown.clone();
+        let lacks = |state| rules.iter().all(|rule| rule.state != state);
+        let why_waiting_is_unknown = match self.due_columns().find(|column| self.now_in(column).is_none()) {
+            _ if lacks(JobState::Ready) => {
+                Some("the profile doesn't say which state means ready".to_owned())
+            }
+            column => column.map(unclear_clock),
+        };
+        if let Some(why) = why_waiting_is_unknown {
+            unknown.extend([JobState::Ready, JobState::Scheduled].map(|state| (state, why.clone())));
+        }
+        for state in [JobState::Running, JobState::Failed] {
+            if lacks(state) && !self.layout.has(Role::Status) {
+                unknown.entry(state).or_insert_with(|| format!("no column marks {} jobs", state.word()));
+            }
+        }
+        unknown
+    }
+
+    fn clock(self, column: &Column) -> &'a Clock {
+        self.clocks.get(&column.name).unwrap_or(&Clock::Unknown)
+    }
+
+    /// The zone in which all times are compared. It's that of the due time, so that its index can be used.
+    fn zone(self) -> Option<&'a str> {
+        match self.clock(self.column(Role::RunAt)?) {
+            Clock::Zone(zone) => Some(zone),
+            _ => None,
+        }
+    }
+
+    /// The present, as this column would store it.
+    pub(super) fn now_in(self, column: &Column) -> Option<String> {
+        match self.clock(column) {
+            Clock::Native => Some("now()".to_owned()),
+            Clock::Zone(zone) => Some(format!("(now() at time zone {})", quote_literal(zone))),
+            Clock::Epoch(units) => Some(format!("floor(date_part('epoch', now()) * {units})::int8")),
+            Clock::Unknown => None,
+        }
+    }
+
+    /// A column's time in [`LayoutSql::zone`].
+    fn time_of(self, column: &Column) -> Result<String, String> {
+        let sql = column.sql();
+        let instant = match self.clock(column) {
+            Clock::Zone(zone) if Some(zone.as_str()) == self.zone() => return Ok(sql),
+            Clock::Native if column.kind == Kind::Timestamptz => sql,
+            Clock::Native => format!("({sql}::timestamptz)"),
+            Clock::Zone(zone) => format!("({sql} at time zone {})", quote_literal(zone)),
+            // Applications write the largest number for "never", which is beyond the server's last time.
+            Clock::Epoch(units) => format!("to_timestamp(nullif(least({sql} / {units}.0, 1e11), 0))"),
+            Clock::Unknown => return Err(unclear_clock(column)),
+        };
+        Ok(match self.zone() {
+            Some(zone) => format!("({instant} at time zone {})", quote_literal(zone)),
+            None => instant,
+        })
+    }
+
+    fn time(self, role: Role) -> Option<String> {
+        self.time_of(self.column(role)?).ok()
+    }
+
+    /// When a job became due, or why that's unknown.
+    fn due(self) -> Result<String, String> {
+        let columns = self.layout.all(Role::RunAt).iter().filter_map(|name| self.shape.column(name));
+        let columns: Vec<&Column> = columns.collect();
+        let times = columns.iter().map(|column| self.time_of(column)).collect::<Result<Vec<_>, _>>()?;
+        let latest = match times.as_slice() {
+            [] => None,
+            [one] => Some(one.clone()),
+            all => Some(format!("greatest({})", all.join(", "))),
+        };
+        let is_always_set =
+            |column: &&Column| (column.not_null || column.default.is_some()) && !column.kind.is_number();
+        let instead = self.column(Role::RunAtUnset).or(self.column(Role::CreatedAt));
+        match (latest, instead) {
+            (Some(latest), _) if columns.iter().any(is_always_set) => Ok(latest),
+            (Some(latest), Some(instead)) if columns == [instead] => Ok(latest),
+            (Some(latest), Some(instead)) => Ok(format!("coalesce({latest}, {})", self.time_of(instead)?)),
+            (Some(latest), None) if columns.iter().any(|column| column.not_null) => Ok(latest),
+            (None, Some(instead)) => self.time_of(instead),
+            (_, None) => Err("the table doesn't say since when each job waits".to_owned()),
+        }
+    }
+
+    pub(in crate::queue) fn lease_end(self) -> Result<String, String> {
+        self.time_of(self.column(Role::LockedUntil).ok_or(UnknownTimes::NO_LEASE_END)?)
+    }
+
+    fn job(self) -> JobSql {
+        let sql = |role| self.column(role).map(Column::sql);
+        let whole = |role| self.column(role).filter(|column| column.kind.is_number()).map(Column::sql);
+        let ends = [Role::FinishedAt, Role::DoneAt, Role::FailedAt].map(|role| self.time(role));
+        let ends: Vec<String> = ends.into_iter().flatten().collect();
+        let key = if self.layout.has(Role::Id) { self.layout.all(Role::Id) } else { &self.shape.key };
+        let (id, by_id) = identity(self.shape, key);
+        JobSql {
+            id,
+            by_id,
+            status: sql(Role::Status),
+            kind: sql(Role::JobType),
+            run_at: self.due().unwrap_or_else(|_| NO_TIME.to_owned()),
+            attempts: whole(Role::Attempts),
+            max_attempts: whole(Role::MaxAttempts),
+            expiries: whole(Role::Expiries),
+            created_at: self.time(Role::CreatedAt),
+            started_at: self.time(Role::StartedAt).or_else(|| self.time(Role::LockedAt)),
+            finished_at: match ends.as_slice() {
+                [] | [_] => ends.first().cloned(),
+                all => Some(format!("coalesce({})", all.join(", "))),
+            },
+            error: sql(Role::LastError),
+            payload: sql(Role::Payload),
+            key: sql(Role::Key),
+            ..JobSql::default()
+        }
+    }
+
+    fn lease(self) -> LeaseSql {
+        let sql = |role| self.column(role).map(Column::sql);
+        let parts = [Role::LockedBy, Role::LockedAt, Role::StartedAt, Role::Attempts].map(sql);
+        let parts: Vec<String> = parts.into_iter().flatten().collect();
+        let made_up = (!parts.is_empty()).then(|| format!("concat_ws('#', {})", parts.join(", ")));
+        let default = LeaseSql::without_columns();
+        LeaseSql {
+            holder: sql(Role::LockedBy).unwrap_or(default.holder),
+            until: self.lease_end().unwrap_or(default.until),
+            token: sql(Role::LeaseToken).or(made_up).unwrap_or(default.token),
+            order: None,
+        }
+    }
+
+    /// One index that serves every figure.
+    fn indexes(self) -> BTreeMap<String, String> {
+        let columns = [Role::Status, Role::RunAt].map(|role| self.layout.column(role).map(quote_ident));
+        let mut columns: Vec<String> = columns.into_iter().flatten().collect();
+        if columns.is_empty() {
+            columns.extend(self.shape.columns.first().map(|column| quote_ident(&column.name)));
+        }
+        let done = self.column(Role::DoneAt).or(self.column(Role::FinishedAt));
+        let only = done.filter(|_| !self.layout.has(Role::Status));
+        let only = only.map(|done| format!(" where {}", done.marks(false).replacen("t.", "", 1)));
+        let (relation, only) = (self.shape.relation(), only.unwrap_or_default());
+        Library::one_index(&format!(
+            "create index concurrently on {relation} ({}){only}",
+            columns.join(", ")
+        ))
+    }
+}
+
+/// A job's id and the condition that finds the job by it. Without a key, the row's place has to do.
+pub(in crate::queue) fn identity(shape: &Shape, key: &[String]) -> (String, String) {
+    let columns: Vec<&Column> = key.iter().filter_map(|name| shape.column(name)).collect();
+    let (id, first) = match columns.as_slice() {
+        [] => return ("(t.ctid)::text".to_owned(), format!("t.ctid = {JOB_ID}::tid")),
+        [one] => return (one.sql(), format!("{} = {JOB_ID}::{}", one.sql(), one.type_name)),
+        [first, ..] => (columns.iter().map(|column| column.sql()).collect::<Vec<_>>(), first),
+    };
+    let id = format!("concat_ws('/', {})", id.join(", "));
+    let by_id = match first.kind {
+        // These can't contain a slash, so the key's index can narrow the search.
+        Kind::Integer | Kind::Uuid => {
+            format!(
+                "{} = split_part({JOB_ID}, '/', 1)::{} and {id} = {JOB_ID}",
+                first.sql(),
+                first.type_name
+            )
+        }
+        _ => format!("{id} = {JOB_ID}"),
+    };
+    (id, by_id)
+}
+
+pub(in crate::queue) fn unclear_clock(column: &Column) -> String {
+    let what = if column.kind.is_number() { "unit" } else { "time zone" };
+    format!("the {what} of {} isn't known; set it in the profile", clean(&column.name))
+}
+
+fn all<'a>(conditions: impl Iterator<Item = &'a String>) -> String {
+    let parts: Vec<&str> =
+        conditions.map(String::as_str).filter(|c| !c.is_empty() && *c != "true").collect();
+    if parts.is_empty() { "true".to_owned() } else { parts.join(" and ") }
+}
+
+fn any(conditions: impl Iterator<Item = String>) -> String {
+    let mut parts: Vec<String> = conditions.collect();
+    match parts.len() {
+        0 => "false".to_owned(),
+        1 => parts.remove(0),
+        _ => format!("({})", parts.join(" or ")),
+    }
+}

@@ -1,0 +1,35 @@
+-- The parts of a table that the server has to write out as SQL, for which it may wait for a lock. $1 the table.
+select jsonb_build_object(
+  'columns', array(
+    select jsonb_build_object(
+      'name', a.attname,
+      'default', (select left(pg_get_expr(d.adbin, d.adrelid), 300) from pg_attrdef d
+                  where d.adrelid = c.oid and d.adnum = a.attnum),
+      'comment', left(col_description(c.oid, a.attnum), 500),
+      'checks', array(select left(pg_get_constraintdef(k.oid), 4000) from pg_constraint k
+                      where k.contype = 'c'
+                        and (k.conrelid = c.oid and k.conkey = array[a.attnum] or k.contypid = a.atttypid)
+                      limit 5),
+      'common', array(select left(v, 64) from pg_stats s, unnest(s.most_common_vals::text::text[]) v
+                      where a.attname ~* 'stat|stage|phase' and s.n_distinct between 1 and 30
+                        and s.schemaname = n.nspname and s.tablename = c.relname and s.attname = a.attname
+                      limit 30))
+    from pg_attribute a where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
+    order by a.attnum limit 200),
+  'predicates', array(select left(pg_get_expr(i.indpred, c.oid), 1000) from pg_index i
+                      where i.indrelid = c.oid and i.indpred is not null limit 20),
+  -- Code that may run when a row is added: triggers, rules, and functions that insert and notify.
+  'code', array(
+    (select jsonb_build_object('text', left(p.prosrc, 20000), 'call', pg_get_triggerdef(g.oid))
+     from pg_trigger g join pg_proc p on p.oid = g.tgfoid
+     where g.tgrelid = c.oid and not g.tgisinternal and g.tgenabled <> 'D' and g.tgtype & 4 <> 0 limit 10)
+    union all
+    (select jsonb_build_object('text', left(pg_get_ruledef(r.oid), 20000)) from pg_rewrite r
+     where r.ev_class = c.oid and r.ev_type = '3' limit 10)
+    union all
+    (select jsonb_build_object('text', left(p.prosrc, 20000)) from pg_proc p
+     where p.oid >= 16384 and p.prosrc ~* 'notify'
+       and c.relname::text in (select (regexp_matches(p.prosrc, 'insert\s+into\s+(?:\S+\.)?"?(\w+)', 'gi'))[1])
+     limit 10)))
+from pg_class c join pg_namespace n on n.oid = c.relnamespace
+where c.oid = to_regclass($1)

@@ -1,0 +1,118 @@
+//! The dialog that shows how a table is read, asks about what's unclear, and offers other tables.
+
+use super::outcome::Outcome;
+use crate::config::keys::Key;
+use crate::model::{Intent, Offer, Question, TableIntent, TableReading};
+
+const MAX_TYPED: usize = 63;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct TableView {
+    pub queue: String,
+    /// `None` until it has been read.
+    pub reading: Option<TableReading>,
+    pub offers: Vec<Offer>,
+    /// The selected line. The offers follow the lines of the reading.
+    pub at: usize,
+    pub answer: Option<Answer>,
+    /// Why the last request failed.
+    pub trouble: Option<String>,
+    /// Whether an answer is on its way. The lines may move when it arrives.
+    pub is_waiting: bool,
+}
+
+/// The answer to the selected line's question, while a person gives it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Answer {
+    pub choice: usize,
+    pub typed: String,
+}
+
+impl TableView {
+    pub(crate) fn line_count(&self) -> usize {
+        self.reading.as_ref().map_or(0, |reading| reading.lines.len())
+    }
+
+    pub(crate) fn question(&self) -> Option<&Question> {
+        self.reading.as_ref()?.lines.get(self.at)?.question.as_ref()
+    }
+
+    pub(crate) fn offer(&self) -> Option<&Offer> {
+        self.offers.get(self.at.checked_sub(self.line_count())?).filter(|_| self.reading.is_some())
+    }
+
+    pub(crate) fn can_save(&self) -> bool {
+        self.reading.as_ref().is_some_and(|reading| reading.is_unsaved)
+    }
+
+    /// Shows a reading, and selects the first thing that's unclear.
+    pub(super) fn show(&mut self, reading: TableReading) {
+        let last = (reading.lines.len() + self.offers.len()).saturating_sub(1);
+        self.at = reading.lines.iter().position(|line| line.is_unclear).unwrap_or(self.at.min(last));
+        (self.reading, self.answer, self.trouble, self.is_waiting) = (Some(reading), None, None, false);
+    }
+
+    pub(super) fn key(&mut self, key: Key) -> Outcome {
+        if self.answer.is_some() {
+            return self.answer_key(key);
+        }
+        let (queue, last) = (self.queue.clone(), (self.line_count() + self.offers.len()).saturating_sub(1));
+        match key {
+            Key::Esc | Key::Char('q' | 'e') => return Outcome::Close,
+            Key::Up | Key::Char('k') => self.at = self.at.saturating_sub(1),
+            Key::Down | Key::Char('j') => self.at = (self.at + 1).min(last),
+            // Some terminals keep Ctrl-S for themselves.
+            Key::Ctrl('s') | Key::Char('s') if self.can_save() || self.reading.is_none() => {
+                return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
+            }
+            Key::Enter if self.question().is_some() && !self.is_waiting => {
+                self.answer = Some(Answer::default())
+            }
+            Key::Enter => {
+                let watch = |offer: &Offer| TableIntent::Watch { relation: offer.relation.clone() };
+                let intent = self.offer().map(watch).map(Intent::Table);
+                return intent.map_or(Outcome::Stay, Outcome::CloseAndSend);
+            }
+            _ => {}
+        }
+        Outcome::Stay
+    }
+
+    fn answer_key(&mut self, key: Key) -> Outcome {
+        let Some((question, mut answer)) = self.question().cloned().zip(self.answer.take()) else {
+            return Outcome::Stay;
+        };
+        let last = question.choices.len().saturating_sub(1);
+        match key {
+            Key::Esc => return Outcome::Stay,
+            Key::Char(c) if question.takes_text && answer.typed.chars().count() < MAX_TYPED => {
+                answer.typed.push(c)
+            }
+            Key::Backspace => drop(answer.typed.pop()),
+            Key::Up | Key::Char('k') => answer.choice = answer.choice.saturating_sub(1),
+            Key::Down | Key::Char('j') => answer.choice = (answer.choice + 1).min(last),
+            Key::Char(digit @ '1'..='9') if !question.takes_text => {
+                let choice = question.choices.get(digit as usize - '1' as usize);
+                return choice.map_or(Outcome::Stay, |choice| self.send(choice.clone()));
+            }
+            Key::Enter if !answer.typed.trim().is_empty() => {
+                return self.send(answer.typed.trim().to_owned());
+            }
+            Key::Enter if answer.choice < question.choices.len() => {
+                return self.send(question.choices[answer.choice].clone());
+            }
+            _ => {}
+        }
+        self.answer = Some(answer);
+        Outcome::Stay
+    }
+
+    fn send(&mut self, answer: String) -> Outcome {
+        self.is_waiting = true;
+        Outcome::Send(Intent::Table(TableIntent::Answer {
+            queue: self.queue.clone(),
+            line: self.at,
+            answer,
+        }))
+    }
+}

@@ -1,0 +1,48 @@
+//! Opens the dialog about the shown table, and handles what the network thread says about tables.
+
+use super::dialog::Dialog;
+use super::events::Tone;
+use super::table_view::TableView;
+use super::{App, notice, refuse};
+use crate::config::keys::Action;
+use crate::model::{Intent, Now, TableEvent, TableIntent};
+
+pub(super) fn explain_table(app: &mut App, now: Now) -> Option<Intent> {
+    let in_replay = app.playing.is_some().then(|| "this is a recording".to_owned());
+    if let Some(why) = in_replay.or_else(|| app.world.link_refusal()) {
+        refuse(app, "read the table", &why, now);
+        return None;
+    }
+    let (queue, offers) = (app.queue()?.name.clone(), app.world.offers.clone());
+    app.dialog =
+        Some(Dialog::Table(Box::new(TableView { queue: queue.clone(), offers, ..TableView::default() })));
+    Some(Intent::Table(TableIntent::Explain { queue }))
+}
+
+pub(super) fn on_table_event(app: &mut App, event: TableEvent, now: Now) {
+    let view = match &mut app.dialog {
+        Some(Dialog::Table(view)) => Some(view),
+        _ => None,
+    };
+    match (event, view) {
+        (TableEvent::Offers(offers), view) => {
+            view.into_iter().for_each(|view| view.offers.clone_from(&offers));
+            let is_first = app.world.offers.is_empty();
+            for offer in offers.iter().filter(|offer| is_first && offer.doubt.is_none()) {
+                let key = app.keys().key_text(Action::Table);
+                let text = format!("{} looks like a queue, too; {key} offers it", offer.table);
+                app.world.log.push(now, Tone::Info, text);
+            }
+            app.world.offers = offers;
+        }
+        (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => view.show(reading),
+        (TableEvent::Reading(_), _) => {}
+        (TableEvent::Saved { queue, path }, _) => {
+            app.dialog.take_if(|dialog| matches!(dialog, Dialog::Table(_)));
+            app.world.log.push(now, Tone::Action, format!("{queue}: saved its profile as {path}"));
+            notice(app, format!("saved as {path}"), now);
+        }
+        (TableEvent::Failed { why }, Some(view)) => (view.trouble, view.is_waiting) = (Some(why), false),
+        (TableEvent::Failed { why }, None) => notice(app, why, now),
+    }
+}

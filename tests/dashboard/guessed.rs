@@ -1,0 +1,136 @@
+//! From a table that pgwake has never seen to a released lease and a running worker, without a restart.
+
+use std::fs;
+use std::path::PathBuf;
+
+use crate::program::{self, Screen};
+use crate::support::queue::migrated;
+use crate::support::{self, DEADLINE, Db, wait_until};
+
+/// A hand-written queue. A worker has claimed job 1 with plain SQL, and has died.
+const JOBS: &str = "
+create table jobs (
+  id bigserial primary key, job_type text not null default 'mail', payload jsonb not null default '{}',
+  status text not null default 'ready', run_at timestamptz not null default now(),
+  attempts int not null default 0, locked_by text, locked_until timestamptz, last_error text);
+insert into jobs select from generate_series(1, 3);
+update jobs set status = 'running', locked_by = 'box-7', locked_until = now() - interval '5 min', attempts = 1
+where id = 1;";
+
+/// A hand-written outbox, with a token and an expiry, but no column for the worker.
+const OUTBOX: &str = "
+create table outbox_message (
+  id uuid primary key default gen_random_uuid(), topic text not null default 'paid', payload jsonb,
+  status text not null default 'PENDING', attempts int not null default 0, next_attempt_at timestamptz,
+  lease_token uuid, lease_until timestamptz, last_error text, created_at timestamptz not null default now(),
+  sent_at timestamptz);
+insert into outbox_message (status, lease_token, lease_until)
+values ('PROCESSING', gen_random_uuid(), now() - interval '5 min'), ('PENDING', null, null);";
+
+/// A database, and a configuration folder of its own, because saved profiles apply to every database.
+struct Scene {
+    db: Db,
+    home: PathBuf,
+}
+
+impl Scene {
+    async fn new(db: Db, sql: &str) -> Self {
+        db.connect().await.batch_execute(sql).await.unwrap();
+        let home = program::home().join(&db.name);
+        let _ = fs::remove_dir_all(&home);
+        fs::create_dir_all(home.join(".config/pgwake")).unwrap();
+        let config = ".config/pgwake/config.toml";
+        fs::copy(program::home().join(config), home.join(config)).unwrap();
+        Self { db, home }
+    }
+
+    fn screen(&self) -> Screen {
+        Screen::start(&[self.db.conninfo()], &[("HOME", self.home.to_str().unwrap())], (140, 42))
+    }
+
+    async fn until(&self, condition: &str) {
+        let (client, sql) = (self.db.connect().await, format!("select {condition}"));
+        let holds = async || client.query_one(&sql, &[]).await.unwrap().get::<_, bool>(0).then_some(());
+        wait_until(condition, DEADLINE, holds).await;
+    }
+}
+
+fn explain(screen: &mut Screen) {
+    screen.wait_for("(guessed, watching only)");
+    screen.wait_for("how pgwake reads this table");
+    screen.press("e");
+    screen.wait_for("save as a profile");
+}
+
+fn save(screen: &mut Screen) {
+    screen.press("s");
+    screen.wait("the saved queue", |text| text.contains("saved its profile") && !text.contains("guessed"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stuck_lease_is_released_with_five_keys() {
+    let released = [
+        (JOBS, "(select status = 'ready' and locked_by is null from jobs where id = 1)"),
+        (OUTBOX, "(select bool_and(status = 'PENDING' and lease_token is null) from outbox_message)"),
+    ];
+    for (table, is_released) in released {
+        let scene = Scene::new(support::database().await, table).await;
+        let mut screen = scene.screen();
+        explain(&mut screen);
+        save(&mut screen);
+        screen.press("3");
+        screen.wait("the lease", |text| text.contains("Leases · 1 running") && text.contains("✖ expired"));
+        screen.press("r");
+        screen.wait_for("Enter confirm");
+        screen.press("\r");
+        scene.until(is_released).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_answer_about_a_state_is_saved_for_other_commands() {
+    let sql = format!("{JOBS} insert into jobs (status) values ('limbo'), ('limbo')");
+    let scene = Scene::new(support::database().await, &sql).await;
+    let mut screen = scene.screen();
+    explain(&mut screen);
+    screen.press("\r");
+    screen.wait_for("What does the state limbo mean?");
+    screen.wait_for("5 failed");
+    screen.press("5");
+    screen.wait_for("your answer");
+    save(&mut screen);
+    let home = [("HOME", scene.home.to_str().unwrap())];
+    let status = program::run(&["status", "--json", scene.db.conninfo()], &home, "");
+    let status: serde_json::Value = serde_json::from_str(&status.out).expect(&status.err);
+    assert_eq!(status["queues"][0]["failed"]["value"], 2);
+    assert_ne!(status["queues"][0]["guessed"], true);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_worker_key_reads_the_configuration_again() {
+    let scene = Scene::new(support::database().await, JOBS).await;
+    let mut screen = scene.screen();
+    explain(&mut screen);
+    save(&mut screen);
+    screen.press("w");
+    screen.wait("the lines to add", |text| text.contains("[worker]") && text.contains("config.toml"));
+    screen.press("\x1b");
+    screen.wait("the closed dialog", |text| !text.contains("[worker]"));
+    fs::write(scene.home.join(".config/pgwake/config.toml"), "[worker]\ncommand = [\"true\"]\n").unwrap();
+    // The first press may have found the new lines by now.
+    screen.press("w");
+    screen.wait_for("Start a worker");
+    screen.press("\r");
+    scene.until("(select bool_and(status = 'done') from jobs)").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn beside_known_queues_a_table_is_offered_and_opened_on_request() {
+    let scene = Scene::new(migrated().await, OUTBOX).await;
+    let mut screen = scene.screen();
+    assert!(!screen.wait_for("public.outbox_message looks like a queue").contains("guessed"));
+    screen.press("e");
+    screen.wait("the offer", |text| text.contains("▶") && text.contains("watch it"));
+    screen.press("\r");
+    screen.wait_for("/3");
+}
