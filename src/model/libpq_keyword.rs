@@ -28,7 +28,6 @@ const NO_OAUTH: Treatment =
     Only(&[], "pgwake does not speak OAuth; use a password or a client certificate");
 const NO_KEYS: Treatment =
     Only(&[], "pgwake needs the plain password: use password, PGPASSWORD or a password file");
-const LOST: &str = "no effect: pgwake always notices a lost connection within a minute";
 const PROTOCOL: &str = "pgwake speaks version 3.0 of the protocol; leave it out";
 
 /// Every keyword of libpq up to version 18, in the manual's order.
@@ -40,11 +39,7 @@ pub const KEYWORDS: &[Keyword] = &[
     k("user", Some("PGUSER"), Honoured),
     k("password", Some("PGPASSWORD"), Honoured),
     k("passfile", Some("PGPASSFILE"), Honoured),
-    k(
-        "require_auth",
-        Some("PGREQUIREAUTH"),
-        Only(&[], "use channel_binding=require, which accepts nothing but SCRAM over TLS"),
-    ),
+    k("require_auth", Some("PGREQUIREAUTH"), Honoured),
     k("channel_binding", Some("PGCHANNELBINDING"), Honoured),
     k("connect_timeout", Some("PGCONNECT_TIMEOUT"), Honoured),
     k(
@@ -55,11 +50,11 @@ pub const KEYWORDS: &[Keyword] = &[
     k("options", Some("PGOPTIONS"), Honoured),
     k("application_name", Some("PGAPPNAME"), Honoured),
     k("fallback_application_name", None, Honoured),
-    k("keepalives", None, Idle(LOST)),
-    k("keepalives_idle", None, Idle(LOST)),
-    k("keepalives_interval", None, Idle(LOST)),
-    k("keepalives_count", None, Idle(LOST)),
-    k("tcp_user_timeout", None, Idle(LOST)),
+    k("keepalives", None, Honoured),
+    k("keepalives_idle", None, Honoured),
+    k("keepalives_interval", None, Honoured),
+    k("keepalives_count", None, Honoured),
+    k("tcp_user_timeout", None, Honoured),
     k(
         "replication",
         None,
@@ -71,34 +66,19 @@ pub const KEYWORDS: &[Keyword] = &[
         Only(&["disable", "prefer"], "pgwake does not speak GSSAPI; use prefer, and sslmode for TLS"),
     ),
     k("sslmode", Some("PGSSLMODE"), Honoured),
-    k("requiressl", Some("PGREQUIRESSL"), Only(&[], "it's an old form of sslmode; use sslmode=require")),
-    k(
-        "sslnegotiation",
-        Some("PGSSLNEGOTIATION"),
-        Only(&["postgres"], "pgwake asks the server for TLS first, which works with every version"),
-    ),
+    k("requiressl", Some("PGREQUIRESSL"), Honoured),
+    k("sslnegotiation", Some("PGSSLNEGOTIATION"), Honoured),
     k("sslcompression", Some("PGSSLCOMPRESSION"), Idle("no effect: TLS compression is unsafe and gone")),
     k("sslcert", Some("PGSSLCERT"), Honoured),
     k("sslkey", Some("PGSSLKEY"), Honoured),
     k("sslkeylogfile", None, Only(&[], "pgwake writes no TLS keys into a file; leave it out")),
     k("sslpassword", None, Honoured),
-    k(
-        "sslcertmode",
-        Some("PGSSLCERTMODE"),
-        Only(
-            &["allow"],
-            "a server that asks gets the client certificate; to send none, set sslcert to a file that doesn't exist",
-        ),
-    ),
+    k("sslcertmode", Some("PGSSLCERTMODE"), Honoured),
     k("sslrootcert", Some("PGSSLROOTCERT"), Honoured),
     k("sslcrl", Some("PGSSLCRL"), Honoured),
     k("sslcrldir", Some("PGSSLCRLDIR"), Honoured),
-    k("sslsni", Some("PGSSLSNI"), Only(&["1"], "pgwake always sends the name of the host; leave it out")),
-    k(
-        "requirepeer",
-        Some("PGREQUIREPEER"),
-        Only(&[], "connect by TCP with sslmode=verify-full to check who runs the server"),
-    ),
+    k("sslsni", Some("PGSSLSNI"), Honoured),
+    k("requirepeer", Some("PGREQUIREPEER"), Honoured),
     k("ssl_min_protocol_version", Some("PGSSLMINPROTOCOLVERSION"), Honoured),
     k("ssl_max_protocol_version", Some("PGSSLMAXPROTOCOLVERSION"), Honoured),
     k("min_protocol_version", Some("PGMINPROTOCOLVERSION"), Only(&["3.0"], PROTOCOL)),
@@ -111,11 +91,7 @@ pub const KEYWORDS: &[Keyword] = &[
     k("service", Some("PGSERVICE"), Honoured),
     k("servicefile", Some("PGSERVICEFILE"), Honoured),
     k("target_session_attrs", Some("PGTARGETSESSIONATTRS"), Honoured),
-    k(
-        "load_balance_hosts",
-        Some("PGLOADBALANCEHOSTS"),
-        Idle("no effect: pgwake tries the hosts in the given order"),
-    ),
+    k("load_balance_hosts", Some("PGLOADBALANCEHOSTS"), Honoured),
     k("oauth_issuer", None, NO_OAUTH),
     k("oauth_client_id", None, NO_OAUTH),
     k("oauth_client_secret", None, NO_OAUTH),

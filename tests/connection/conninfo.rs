@@ -92,7 +92,10 @@ async fn a_password_file_that_others_can_read_is_ignored_with_a_warning() {
     let files = Files::new();
     files.write(
         "home/.pgpass",
-        &format!("localhost:{port}:*:*:wr0ng\n*:*:*:*:{}\n", PASSWORD.replace('\\', r"\\")),
+        &format!(
+            "localhost:{port}:*:*:wr0ng\n*:*:*:*:{}:a comment\n",
+            PASSWORD.replace('\\', r"\\").replace(':', r"\:")
+        ),
     );
     let home = files.path("home").display().to_string();
     let text = format!("host=127.0.0.1 port={port} user=postgres");

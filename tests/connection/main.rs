@@ -18,6 +18,7 @@ mod connect;
 mod conninfo;
 mod failover;
 mod listen;
+mod login_rules;
 mod poolers;
 mod standby;
 mod throwaway;

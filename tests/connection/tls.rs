@@ -364,3 +364,23 @@ fn sslrootcert_system_uses_the_system_trust_store() {
     assert_eq!(stranger.code, 1);
     assert!(stranger.err.contains("sslrootcert=system"), "{}", stranger.err);
 }
+
+#[tokio::test]
+async fn require_auth_and_sslcertmode_hold_inside_tls() {
+    let s = secure();
+    for (role, method) in
+        [("old", "md5"), ("clear", "password"), ("trusted", "none"), ("only_tls", "scram-sha-256")]
+    {
+        let with = |not| to(s.port, role, &format!("sslmode=require sslsni=0 require_auth={not}{method}"));
+        assert!(let_in(&with("")).await.is_some(), "{method}");
+        let line = refused(&with("!")).await;
+        assert!(line.contains("which require_auth doesn't allow"), "{line}");
+    }
+    let own = s.clients.issue(&Wanted { common_name: "certified", ..Wanted::default() });
+    let (cert, key) = (s.files.write("own.crt", &own.cert), s.files.write("own.key", &own.key));
+    let with = |mode| {
+        to(s.port, "certified", &format!("sslmode=require sslcert={cert} sslkey={key} sslcertmode={mode}"))
+    };
+    assert!(let_in(&with("require")).await.is_some());
+    assert!(refused(&with("disable")).await.contains("certificate"));
+}

@@ -74,7 +74,7 @@ fn sockets_can_be_written_in_every_form() {
     }
     let c = resolve("user=u", &[("PGHOST", "/tmp/s"), ("PGPORT", "54399")]).unwrap();
     assert_eq!(c.address(), "u@[/tmp/s]:54399/u");
-    assert!(refused("host=@abs user=u").contains("abstract namespace"));
+    assert_eq!(endpoints("host=@abs port=1"), ["[@abs]:1"]);
 }
 
 #[test]
@@ -136,16 +136,14 @@ fn unsupported_values_are_refused_by_name() {
         ("min_protocol_version=3.2", "3.0"),
         ("sslmode=on", "disable, allow, prefer"),
         ("sslmode=REQUIRE", "disable, allow, prefer"),
-        ("target_session_attrs=prefer-standby", "one of any, read-write"),
+        ("target_session_attrs=best", "one of any, read-write"),
         ("channel_binding=1", "disable, prefer, require"),
         ("connect_timeout=soon", "whole number"),
-        ("sslsni=0", "name of the host"),
-        ("sslnegotiation=direct", "every version"),
-        ("requiressl=1", "use sslmode=require"),
+        ("sslsni=no", "one of 1, 0"),
+        ("sslnegotiation=direct", "needs sslmode=require"),
         ("sslrootcert=system sslmode=require", "verify-full"),
-        ("require_auth=scram-sha-256", "channel_binding=require"),
-        ("requirepeer=postgres", "verify-full"),
-        ("sslcertmode=require", "one of allow"),
+        ("require_auth=md5,!gss", "with and without !"),
+        ("sslcertmode=always", "one of disable, allow, require"),
         ("oauth_issuer=x", "OAuth"),
         ("sslkeylogfile=x", "TLS keys"),
     ] {
@@ -256,4 +254,40 @@ fn the_listen_session_gets_a_typed_password_only_for_the_same_role() {
     let mut all = listening("host=pool user=me", "host=db-1 user=ear").unwrap();
     all.set_password(Secret::from("typed".to_owned()));
     assert_eq!(password(all.for_listening()), None);
+}
+
+#[test]
+fn strings_of_applications_name_the_same_server() {
+    for text in [
+        "postgresql+psycopg://me@db:6432/shop",
+        "jdbc:postgresql://db:6432/shop?user=me&currentSchema=app&ApplicationName=billing",
+        "ecto://me@db:6432/shop?pool_size=10",
+        "postgresql://me@db:6432/shop?schema=public&pgbouncer=true&connection_limit=1&supa=base-pooler.x",
+        "postgres://me@db:6432/shop?pool=5&serverVersion=16&charset=utf8&pool_max_conns=10",
+        "Host=db;Port=6432;Username=me;Password='a;''b';Database=shop;Maximum Pool Size=5;",
+        "Server=db:6432; User Id=me; Database=shop",
+        "pgsql:host=db;port=6432;dbname=shop;user=me",
+    ] {
+        let found = resolve(text, &[]).unwrap_or_else(|e| panic!("{text}: {e}"));
+        assert_eq!(found.address(), "me@db:6432/shop", "{text}");
+    }
+}
+
+#[test]
+fn a_parameter_about_tls_is_honoured_or_refused_by_name() {
+    for (text, mode) in [
+        ("Host=db;SSL Mode=VerifyFull", SslMode::VerifyFull),
+        ("jdbc:postgresql://db/shop?ssl=true", SslMode::VerifyFull),
+        ("jdbc:postgresql://db/shop?sslmode=require&ssl=true", SslMode::Require),
+        ("postgresql://db/shop?ssl=true", SslMode::Require),
+        ("postgresql+asyncpg://db/shop?ssl=verify-ca", SslMode::VerifyCa),
+        ("postgres://db/shop?sslmode=no-verify", SslMode::Require),
+        ("host=db requiressl=1", SslMode::Require),
+    ] {
+        assert_eq!(resolve(text, &[]).unwrap().tls.mode, mode, "{text}");
+    }
+    assert!(refused("postgresql://db/shop?sslaccept=strict").contains("sslaccept"));
+    assert!(refused("Host=db;Integrated Security=true").contains("Integrated Security"));
+    let line = refused("Host=db;Password=hunter;second=half");
+    assert!(line.contains("parameter 3") && !line.contains("second"), "{line}");
 }

@@ -2,6 +2,7 @@
 //!
 //! Manual: "Specifying Multiple Hosts", "target_session_attrs".
 
+mod auth_guard;
 mod socket;
 mod start;
 
@@ -13,7 +14,6 @@ use std::time::Duration;
 use futures_util::future::ready;
 use futures_util::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
-use tokio::net::UnixStream;
 use tokio::time::timeout;
 use tokio_postgres::config::{SslMode, SslNegotiation};
 use tokio_postgres::{Config, NoTls, SimpleQueryMessage};
@@ -23,6 +23,7 @@ use super::error::{Error, connect_hint, error_details};
 use super::session_settings;
 use crate::model::ErrorDetails;
 use crate::text::clean;
+use auth_guard::Rules;
 use start::{Encryption, allowed_encryption, log_in, start_over_tcp};
 pub(super) use start::{Messages, Started};
 
@@ -89,15 +90,35 @@ static LAST: Mutex<BTreeMap<Vec<String>, String>> = Mutex::new(BTreeMap::new());
 
 /// Connects to the first host that accepts, and also returns its `host:port`. The error lists each host's failure.
 pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
+    if conninfo.target != TargetSessionAttrs::PreferStandby {
+        return try_hosts(conninfo, application_name).await.map_err(|all| connect_error(conninfo, all));
+    }
+    let mut round = conninfo.clone();
+    round.target = TargetSessionAttrs::Standby;
+    let mut opened = try_hosts(&round, application_name).await;
+    if opened.as_ref().is_err_and(|all| !all.last().is_some_and(|(_, failed)| failed.is_final())) {
+        round.target = TargetSessionAttrs::Any;
+        opened = try_hosts(&round, application_name).await;
+    }
+    opened.map_err(|all| connect_error(conninfo, all))
+}
+
+async fn try_hosts(
+    conninfo: &Conninfo,
+    application_name: &str,
+) -> Result<(Started, String), Vec<(String, Failure)>> {
     let mut failures = Vec::new();
     let mut names: Vec<String> = conninfo.hosts.iter().map(Endpoint::host_and_port).collect();
     names.push(format!("{:?}", conninfo.target));
     let last = LAST.lock().get(&names).filter(|_| conninfo.target != TargetSessionAttrs::Any).cloned();
     let mut hosts: Vec<&Endpoint> = conninfo.hosts.iter().collect();
-    hosts.sort_by_key(|endpoint| Some(endpoint.host_and_port()) != last);
+    match conninfo.network.is_shuffled {
+        true => fastrand::shuffle(&mut hosts),
+        false => hosts.sort_by_key(|endpoint| Some(endpoint.host_and_port()) != last),
+    }
     for endpoint in hosts {
         let config = driver_config(conninfo, endpoint, application_name);
-        match try_endpoint(conninfo, endpoint, &config, &mut failures).await {
+        match Box::pin(try_endpoint(conninfo, endpoint, &config, &mut failures)).await {
             Some(opened) => {
                 LAST.lock().insert(names, endpoint.host_and_port());
                 return Ok(opened);
@@ -106,7 +127,7 @@ pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<
             None => {}
         }
     }
-    Err(connect_error(conninfo, failures))
+    Err(failures)
 }
 
 /// Whether the connection fails only because the server wants a password. No statement is run.
@@ -135,7 +156,7 @@ async fn try_endpoint(
 ) -> Option<(Started, String)> {
     let limit = conninfo.connect_timeout;
     let shown = endpoint.host_and_port();
-    let targets = match &endpoint.host {
+    let mut targets = match &endpoint.host {
         Host::Socket(_) => vec![None],
         Host::Tcp(name) => match with_time_limit(limit, look_up_addresses(name, endpoint)).await {
             Ok(found) => found.into_iter().map(Some).collect(),
@@ -145,6 +166,9 @@ async fn try_endpoint(
             }
         },
     };
+    if conninfo.network.is_shuffled {
+        fastrand::shuffle(&mut targets);
+    }
     for target in targets {
         let label = match target {
             Some(address) if endpoint.host != Host::Tcp(address.ip().to_string()) => {
@@ -206,12 +230,12 @@ async fn connect_address(
     for encryption in allowed_encryption(endpoint, conninfo.tls.mode) {
         let started = match (&endpoint.host, address) {
             (Host::Tcp(_), Some(address)) => {
-                let socket = socket::connect_tcp(address).await.map_err(Failure::io)?;
+                let socket = socket::connect_tcp(address, &conninfo.network).await.map_err(Failure::io)?;
                 start_over_tcp(socket, *encryption, endpoint, conninfo, config).await
             }
             (Host::Socket(folder), _) => {
-                let socket = UnixStream::connect(folder.join(format!(".s.PGSQL.{}", endpoint.port))).await;
-                log_in(socket.map_err(Failure::io)?, NoTls, config).await
+                let socket = socket::connect_unix(folder, endpoint.port, &conninfo.network).await?;
+                log_in(socket, NoTls, config, Rules::of(conninfo)).await
             }
             (Host::Tcp(_), None) => return Err(Failure::new(FailureKind::Lost, "no address")),
         };

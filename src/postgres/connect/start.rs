@@ -11,6 +11,7 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::TlsConnect;
 use tokio_postgres::{AsyncMessage, Client, Config, NoTls};
 
+use super::auth_guard::{Forbidden, Guarded, Rules};
 use super::{Failure, FailureKind};
 use crate::postgres::conninfo::{self, Conninfo, Endpoint, Host};
 use crate::postgres::error::error_details;
@@ -41,36 +42,46 @@ pub(super) async fn start_over_tcp(
     conninfo: &Conninfo,
     config: &Config,
 ) -> Result<Started, Failure> {
+    let rules = Rules::of(conninfo);
     if encryption == Encryption::Plain {
-        return log_in(socket, NoTls, config).await;
+        return log_in(socket, NoTls, config, rules).await;
     }
     // after an error in our own TLS files, the connection must not continue without TLS
-    let connector = tls::connector(conninfo, endpoint)
+    let connector = tls::connector(conninfo, endpoint, rules.was_certificate_sent.clone())
         .map_err(|e| Failure::new(FailureKind::Refused, e.to_string()))?;
     let answer = async {
+        if conninfo.tls.is_direct {
+            return Ok(b'S');
+        }
         socket.write_all(&SSL_REQUEST).await?;
         // read exactly one byte, because an attacker could inject more data before encryption starts
         socket.read_u8().await
     };
     match answer.await.map_err(Failure::io)? {
         b'S' => {}
-        b'N' if encryption == Encryption::Preferred => return log_in(socket, NoTls, config).await,
+        b'N' if encryption == Encryption::Preferred => return log_in(socket, NoTls, config, rules).await,
         b'N' => return Err(Failure::tls("the server doesn't support TLS")),
         _ => return Err(Failure::tls("this isn't a PostgreSQL server; check the host and port")),
     }
     let mut config = config.clone();
     config.ssl_mode(SslMode::Require);
-    log_in(socket, connector, &config).await
+    log_in(socket, connector, &config, rules).await
 }
 
 /// Logs in, after the TLS handshake if `config` asks for TLS.
-pub(super) async fn log_in<S, T>(socket: S, tls: T, config: &Config) -> Result<Started, Failure>
+pub(super) async fn log_in<S, T>(
+    socket: S,
+    tls: T,
+    config: &Config,
+    rules: Rules,
+) -> Result<Started, Failure>
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    T: TlsConnect<S, Stream: Send + 'static>,
+    T: TlsConnect<Guarded<S>, Stream: Send + 'static>,
 {
-    let started = config.connect_raw(socket, tls).await;
     let is_encrypted = config.get_ssl_mode() != SslMode::Disable;
+    let socket = Guarded::new(socket, Some(rules.clone()).filter(|_| !is_encrypted));
+    let started = config.connect_raw(socket, Guarded::new(tls, Some(rules))).await;
     let (client, mut connection) = started.map_err(|e| login_failure(&e, is_encrypted))?;
     Ok(Started { client, stream: Box::pin(poll_fn(move |cx| connection.poll_message(cx))) })
 }
@@ -92,6 +103,10 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         sqlstate: None,
         encrypted,
     };
+    let of_stream = e.source().and_then(|inner| inner.downcast_ref::<io::Error>()?.get_ref());
+    if let Some(Forbidden(why)) = of_stream.and_then(|inner| inner.downcast_ref()) {
+        return failed(FailureKind::Refused, why);
+    }
     if loss.message.contains("password missing") {
         return failed(FailureKind::NeedsPassword, "the server asks for a password, but none was given");
     }

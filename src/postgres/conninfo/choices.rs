@@ -61,6 +61,7 @@ text_enum! {
         ReadOnly = "read-only",
         Primary = "primary",
         Standby = "standby",
+        PreferStandby = "prefer-standby",
     }
 }
 
@@ -73,4 +74,28 @@ text_enum! {
         Tls12 = "TLSv1.2",
         Tls13 = "TLSv1.3",
     }
+}
+
+/// Whether the client certificate is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::postgres) enum CertMode {
+    Disable,
+    Allow,
+    /// The server must ask for it.
+    Require,
+}
+
+pub(super) fn read_cert_mode(s: &Settings) -> Result<CertMode, ConninfoError> {
+    let all = [("disable", CertMode::Disable), ("allow", CertMode::Allow), ("require", CertMode::Require)];
+    Ok(choose(s, "sslcertmode", &all, |(word, _)| word)?.map_or(CertMode::Allow, |(_, mode)| mode))
+}
+
+/// Whether a keyword that has two values is set to `other`.
+pub(super) fn is_other(
+    s: &Settings,
+    keyword: &str,
+    usual: &'static str,
+    other: &'static str,
+) -> Result<bool, ConninfoError> {
+    Ok(choose(s, keyword, &[usual, other], |word| word)? == Some(other))
 }

@@ -89,12 +89,7 @@ pub(super) fn read_endpoints(s: &Settings) -> Result<Vec<Endpoint>, ConninfoErro
         let name = item(names.as_ref());
         let named = name.is_some();
         let host = match (name, hostaddr) {
-            (Some(name), _) if name.starts_with('/') => Host::Socket(name.into()),
-            (Some(name), _) if name.starts_with('@') => {
-                let why =
-                    "sockets in the abstract namespace aren't supported; give the folder of the socket";
-                return err(format!("{}: {why}", s.locate("host")));
-            }
+            (Some(name), _) if name.starts_with(['/', '@']) => Host::Socket(name.into()),
             (Some(name), _) => Host::Tcp(name),
             (None, Some(address)) => Host::Tcp(address.to_string()),
             (None, None) => default_host(port),

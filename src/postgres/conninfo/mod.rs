@@ -3,8 +3,11 @@
 //! Manual: "Parameter Key Words" and "Environment Variables". Every keyword of libpq either works or is refused by name.
 //! None is ignored silently. [`KEYWORDS`] has the list.
 
+mod auth;
 mod choices;
+mod dialects;
 mod hosts;
+mod network;
 mod parse;
 mod passfile;
 mod service;
@@ -14,9 +17,12 @@ mod ssl;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub(super) use auth::Method;
+pub(super) use choices::CertMode;
 use choices::choose;
 pub use choices::{ChannelBinding, SslMode, TargetSessionAttrs, TlsVersion};
 pub use hosts::{Endpoint, Host};
+pub(super) use network::Network;
 use parse::parse;
 use passfile::PassFile;
 pub use settings::{ConninfoError, Secret, Setting, Source};
@@ -78,6 +84,9 @@ pub struct Conninfo {
     pub trusted: TrustedOwners,
     /// Warnings to show, one line each, for example about a password file that other users can read.
     pub warnings: Vec<String>,
+    pub(super) network: Network,
+    /// The ways of logging in that `require_auth` accepts.
+    pub(super) methods: Vec<Method>,
     settings: Vec<Setting>,
     listen: Option<Box<Conninfo>>,
 }
@@ -159,6 +168,8 @@ impl Conninfo {
                 .unwrap_or(TargetSessionAttrs::Any),
             trusted: TrustedOwners::default(),
             warnings: Vec::new(),
+            network: Network::read(s)?,
+            methods: auth::read_methods(s)?,
             settings: s.describe(),
             listen: None,
         };
@@ -221,6 +232,23 @@ impl Conninfo {
     /// Settings in force, with the source of each, in the manual's order and without passwords.
     pub fn settings(&self) -> &[Setting] {
         &self.settings
+    }
+
+    /// The same server and role, in another database.
+    pub(crate) fn with_database(&self, dbname: &str) -> Self {
+        Self { dbname: dbname.to_owned(), listen: None, ..self.clone() }
+    }
+
+    /// The variables with which a child process connects in the same way. They include the password.
+    pub(crate) fn as_variables(&self) -> Vec<(&'static str, String)> {
+        let is_plain = |setting: &&Setting| !setting.is_secret() && !setting.keyword.starts_with("service");
+        let given = self.settings.iter().filter(is_plain).filter_map(|setting| {
+            Some((crate::model::keyword(setting.keyword)?.variable?, setting.value.clone()))
+        });
+        let password = self.hosts.iter().find_map(|endpoint| endpoint.password.as_ref());
+        let password = password.map(|secret| ("PGPASSWORD", secret.reveal().to_owned()));
+        let login = [("PGUSER", self.user.clone()), ("PGDATABASE", self.dbname.clone())];
+        given.chain(password).chain(login).collect()
     }
 
     /// Password file, if a password came from it.

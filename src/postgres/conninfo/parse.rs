@@ -1,13 +1,16 @@
 //! Parses connection strings. Manual: "Connection URIs", "Keyword/Value Connection Strings".
 
+use super::dialects;
 use super::settings::{ConninfoError, Settings, Source, err};
 
 const ENCODE: &str = "percent-encode special characters in it, or use PGPASSWORD";
 
 /// Parses a connection URI, `keyword=value` pairs, or a plain database name.
 pub(super) fn parse(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
-    if text.starts_with("postgres://") || text.starts_with("postgresql://") {
+    if dialects::is_uri(text) {
         parse_uri(text, s)
+    } else if let Some(list) = dialects::as_list(text) {
+        dialects::parse_list(list, s)
     } else if text.contains('=') {
         parse_pairs(text, s)
     } else if text.contains([':', '@']) {
@@ -46,7 +49,7 @@ fn parse_uri(uri: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         set(s, "dbname", decode(dbname, "dbname")?)?;
     }
     match query.filter(|q| !q.is_empty()) {
-        Some(query) => parse_query(query, s),
+        Some(query) => parse_query(query, uri.starts_with("jdbc:"), s),
         None => Ok(()),
     }
 }
@@ -94,9 +97,9 @@ fn parse_hosts(hosts: &str, s: &mut Settings) -> Result<(), ConninfoError> {
     Ok(())
 }
 
-fn parse_query(query: &str, s: &mut Settings) -> Result<(), ConninfoError> {
+fn parse_query(query: &str, is_jdbc: bool, s: &mut Settings) -> Result<(), ConninfoError> {
     // as in libpq, a trailing & is allowed
-    for pair in query.strip_suffix('&').unwrap_or(query).split('&') {
+    for (number, pair) in (1..).zip(query.strip_suffix('&').unwrap_or(query).split('&')) {
         let Some((key, value)) = pair.split_once('=') else {
             return err("connection URI: a parameter after ? needs the form key=value");
         };
@@ -106,9 +109,11 @@ fn parse_query(query: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         let key = decode(key, "parameter")?;
         let value = decode(value, "parameter's value")?;
         match (key.as_str(), value.as_str()) {
-            // as in libpq, for URIs made for JDBC
-            ("ssl", "true") => s.set("sslmode", "require".to_owned(), Source::Conninfo)?,
-            _ => s.set(&key, value, Source::Conninfo)?,
+            // JDBC checks the server's certificate then, unless sslmode says otherwise.
+            ("ssl", "true") if is_jdbc => {
+                s.set_missing("sslmode", "verify-full".to_owned(), Source::Conninfo)?
+            }
+            _ => dialects::set_parameter(s, &key, value, &format!("connection URI: parameter {number}"))?,
         }
     }
     Ok(())

@@ -57,10 +57,11 @@ fn after_field<'a>(line: &'a str, wanted: &str) -> Option<&'a str> {
     }
 }
 
+/// As in libpq, the password ends at a colon without a backslash.
 fn unescaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut chars = text.chars();
-    while let Some(c) = chars.next() {
+    while let Some(c) = chars.next().filter(|c| *c != ':') {
         out.push(if c == '\\' { chars.next().unwrap_or('\\') } else { c });
     }
     out
@@ -78,7 +79,7 @@ mod tests {
 
     #[test]
     fn fields_and_passwords_may_have_escapes() {
-        assert_eq!(found(r"\:\:1:*:*:a\\b:p\:w\\x:y", "::1", r"a\b").as_deref(), Some(r"p:w\x:y"));
+        assert_eq!(found(r"\:\:1:*:*:a\\b:p\:w\\x:y", "::1", r"a\b").as_deref(), Some(r"p:w\x"));
         // only a field that is nothing but a star matches everything
         assert_eq!(found("h*:*:*:*:x", "hh", "u"), None);
         assert_eq!(found(r"\*:*:*:*:x", "h", "u"), None);

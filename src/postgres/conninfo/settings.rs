@@ -127,6 +127,10 @@ impl Settings {
             };
             return err(format!("{source}: {name} {what}: {why}"));
         }
+        if name == "requiressl" {
+            let mode = if value.starts_with('1') { "require" } else { "prefer" };
+            return self.set("sslmode", mode.to_owned(), source);
+        }
         let is_login =
             name == "user" && (value.contains(':') || value.contains('/') && value.contains('@'));
         if !is_secret(name) && (is_login || holds_secret(&value)) {
@@ -146,7 +150,8 @@ impl Settings {
         value: String,
         source: Source,
     ) -> Result<(), ConninfoError> {
-        if self.has(name) { Ok(()) } else { self.set(name, value, source) }
+        let stored_as = if name == "requiressl" { "sslmode" } else { name };
+        if self.has(stored_as) { Ok(()) } else { self.set(name, value, source) }
     }
 
     /// Copies missing settings from `others`, except these keywords.

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::choices::{ChannelBinding, SslMode, TlsVersion, choose};
+use super::choices::{CertMode, ChannelBinding, SslMode, TlsVersion, choose, is_other, read_cert_mode};
 use super::settings::{ConninfoError, Setting, Settings, Source, err};
 
 /// Root certificates that the server's certificate must chain to.
@@ -25,6 +25,11 @@ pub struct Tls {
     pub min: TlsVersion,
     pub max: TlsVersion,
     pub channel_binding: ChannelBinding,
+    pub(in crate::postgres) cert_mode: CertMode,
+    /// Whether the handshake begins without asking the server first.
+    pub(in crate::postgres) is_direct: bool,
+    /// Whether the handshake names the host.
+    pub(in crate::postgres) sends_name: bool,
 }
 
 impl Tls {
@@ -51,7 +56,14 @@ impl Tls {
         let mode = read_mode(s, &roots)?;
         let (min, max) = versions(s)?;
         let crl_dir = path("sslcrldir");
+        let is_direct = is_other(s, "sslnegotiation", "postgres", "direct")?;
+        if is_direct && mode < SslMode::Require {
+            return err(format!("{} direct needs sslmode=require or stricter", s.locate("sslnegotiation")));
+        }
         Ok(Self {
+            cert_mode: read_cert_mode(s)?,
+            is_direct,
+            sends_name: !is_other(s, "sslsni", "1", "0")?,
             mode,
             roots,
             // as in libpq, a missing file means no certificate: PGSSLCERT=/nowhere is an old way to send none

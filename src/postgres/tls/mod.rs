@@ -6,6 +6,7 @@ mod identity;
 mod verify;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use rustls::ClientConfig;
 use rustls::crypto::ring;
@@ -22,7 +23,12 @@ use verify::{Trust, Verifier};
 /// Performs the TLS handshake for one connection.
 pub(super) type Connector = <MakeRustlsConnect as MakeTlsConnect<TcpStream>>::TlsConnect;
 
-pub(super) fn connector(conninfo: &Conninfo, endpoint: &Endpoint) -> Result<Connector, Error> {
+/// The handshake sets `was_sent` if the server gets the client certificate.
+pub(super) fn connector(
+    conninfo: &Conninfo,
+    endpoint: &Endpoint,
+    was_sent: Arc<AtomicBool>,
+) -> Result<Connector, Error> {
     let tls = &conninfo.tls;
     let provider = Arc::new(ring::default_provider());
     let versions: Vec<_> = [(TlsVersion::Tls12, &TLS12), (TlsVersion::Tls13, &TLS13)]
@@ -54,10 +60,14 @@ pub(super) fn connector(conninfo: &Conninfo, endpoint: &Endpoint) -> Result<Conn
     };
     let verifier = Arc::new(Verifier { algorithms: provider.signature_verification_algorithms, trust });
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
-    let config = match identity::read(tls, &provider)? {
-        Some(identity) => builder.with_client_cert_resolver(identity),
+    let mut config = match identity::read(tls, &provider)? {
+        Some(key) => builder.with_client_cert_resolver(Arc::new(identity::Identity { key, was_sent })),
         None => builder.with_no_client_auth(),
     };
+    config.enable_sni = tls.sends_name;
+    if tls.is_direct {
+        config.alpn_protocols = vec![b"postgresql".to_vec()];
+    }
     let name = match &endpoint.host {
         Host::Tcp(name) => name.clone(),
         Host::Socket(_) => String::new(),

@@ -1,0 +1,183 @@
+//! Connection strings as applications have them: other schemes, `Key=Value;` lists, and the parameters of drivers.
+
+use super::settings::{ConninfoError, Settings, Source, err};
+use crate::model::keyword;
+
+const SCHEMES: [&str; 7] = ["postgres", "postgresql", "postgis", "ecto", "pgsql", "pdo-pgsql", "pdo_pgsql"];
+
+/// libpq's keywords, and their names elsewhere. Names are compared in lower case, without `_`, `-` and spaces.
+const OTHER_NAMES: [(&str, &str); 12] = [
+    ("host", "host server"),
+    ("port", "port"),
+    ("dbname", "dbname database db"),
+    ("user", "user username userid uid"),
+    ("password", "password pwd psw"),
+    ("passfile", "passfile"),
+    ("options", "options"),
+    ("application_name", "applicationname"),
+    ("connect_timeout", "connecttimeout logintimeout"),
+    ("sslrootcert", "rootcertificate"),
+    ("sslkey", "sslkey"),
+    ("sslcert", "sslcertificate"),
+];
+
+/// libpq's keywords whose values are spelled differently, too.
+const CHOICES: [(&str, &str); 5] = [
+    ("sslmode", "sslmode ssl"),
+    ("channel_binding", "channelbinding"),
+    ("target_session_attrs", "targetservertype targetsessionattributes"),
+    ("sslnegotiation", "sslnegotiation"),
+    ("gssencmode", "gssencmode gssencryptionmode"),
+];
+
+/// Parameters about an application's own pool, statements and types.
+const WITHOUT_EFFECT: &str = "\
+    schema currentschema searchpath schemasearchpath pgbouncer supa connectionlimit pooltimeout sockettimeout \
+    statementcachesize pool poolsize maxconnections minconnections checkouttimeout idletimeout reapingfrequency \
+    preparedstatements advisorylocks encoding charset serverversion timezone timeout queuetarget queueinterval \
+    poolmaxconns poolminconns poolminidleconns poolmaxconnlifetime poolmaxconnlifetimejitter poolmaxconnidletime \
+    poolhealthcheckperiod defaultqueryexecmode statementcachecapacity descriptioncachecapacity \
+    preparedstatementcachesize preparethreshold rewritebatchedinserts stringtype tcpkeepalive keepalive pooling \
+    minpoolsize minimumpoolsize maxpoolsize maximumpoolsize commandtimeout connectionidlelifetime connectionlifetime \
+    includeerrordetail multiplexing maxautoprepare noresetonclose enlist persistsecurityinfo uselibpqcompat";
+
+/// Parameters about TLS and authentication, with the one value that asks for nothing, if they have one.
+const ABOUT_SECURITY: [(&str, &str); 12] = [
+    ("sslaccept", "acceptinvalidcerts"),
+    ("trustservercertificate", "true"),
+    ("integratedsecurity", "false"),
+    ("checkcertificaterevocation", "false"),
+    ("sslfactory", "org.postgresql.ssl.nonvalidatingfactory"),
+    ("sslfactoryarg", ""),
+    ("sslhostnameverifier", ""),
+    ("sslidentity", ""),
+    ("requireauth", ""),
+    ("authenticationpluginclassname", ""),
+    ("kerberosservicename", ""),
+    ("kerberosservername", ""),
+];
+
+fn squash(name: &str) -> String {
+    name.to_ascii_lowercase().replace(['_', '-', ' '], "")
+}
+
+fn is_among(name: &str, names: &str) -> bool {
+    names.split_whitespace().any(|known| known == name)
+}
+
+fn libpq_name(table: &[(&'static str, &str)], name: &str) -> Option<&'static str> {
+    table.iter().find(|(_, names)| is_among(name, names)).map(|(keyword, _)| *keyword)
+}
+
+/// Whether this is a URI for PostgreSQL, also with a driver (`postgresql+psycopg://`) or for JDBC.
+pub(super) fn is_uri(text: &str) -> bool {
+    let scheme = text.strip_prefix("jdbc:").unwrap_or(text).split_once("://").map(|(scheme, _)| scheme);
+    let is_plain = |scheme: &&str| !scheme.contains([':', '=', '@']);
+    scheme
+        .filter(is_plain)
+        .and_then(|s| s.split('+').next())
+        .is_some_and(|scheme| SCHEMES.contains(&scheme))
+}
+
+/// Sets a parameter of any driver. `place` names it in errors, because its own name may be a part of a password.
+pub(super) fn set_parameter(
+    s: &mut Settings,
+    key: &str,
+    value: String,
+    place: &str,
+) -> Result<(), ConninfoError> {
+    let name = squash(key);
+    if keyword(key).is_some() && value != "no-verify" {
+        return s.set(key, value, Source::Conninfo);
+    }
+    if let Some(keyword) = libpq_name(&OTHER_NAMES, &name) {
+        return s.set(keyword, value, Source::Conninfo);
+    }
+    if let Some(keyword) = libpq_name(&CHOICES, &name) {
+        return s.set(keyword, libpq_value(&value), Source::Conninfo);
+    }
+    match ABOUT_SECURITY.iter().find(|(known, _)| *known == name) {
+        Some((_, harmless)) if squash(&value) == *harmless => Ok(()),
+        Some(_) => err(format!(
+            "{place}, {key}, isn't supported; say the same with sslmode, sslrootcert or require_auth"
+        )),
+        None if is_among(&name, WITHOUT_EFFECT) => Ok(()),
+        None => s.set(key, value, Source::Conninfo).map_err(|e| match e.0.contains("did you mean") {
+            true => e,
+            false => ConninfoError(format!(
+                "{place} is unknown; leave it out, if it isn't a part of the password"
+            )),
+        }),
+    }
+}
+
+fn libpq_value(value: &str) -> String {
+    let word = match squash(value).as_str() {
+        "true" | "1" | "noverify" => "require",
+        "false" | "0" => "disable",
+        "verifyca" => "verify-ca",
+        "verifyfull" => "verify-full",
+        "readwrite" => "read-write",
+        "readonly" => "read-only",
+        "master" => "primary",
+        "secondary" => "standby",
+        "prefersecondary" | "preferstandby" => "prefer-standby",
+        _ => return value.to_ascii_lowercase(),
+    };
+    word.to_owned()
+}
+
+/// The text of a list such as `Host=db;Username=me`, as .NET and PHP write it.
+pub(super) fn as_list(text: &str) -> Option<&str> {
+    if let Some(list) = text.strip_prefix("pgsql:") {
+        return Some(list);
+    }
+    let (key, rest) = text.split_once('=')?;
+    let is_known = libpq_name(&OTHER_NAMES, &squash(key)).is_some();
+    let is_host_alone = key == "host" && rest.split_once(';').is_some_and(|(host, _)| !host.contains('='));
+    (is_known && (key.contains(char::is_uppercase) && rest.contains(';') || is_host_alone)).then_some(text)
+}
+
+/// Parses such a list. A value may be in quotes, in which a doubled quote stands for one.
+pub(super) fn parse_list(mut rest: &str, s: &mut Settings) -> Result<(), ConninfoError> {
+    for number in 1.. {
+        rest = rest.trim_start_matches([';', ' ']);
+        if rest.trim().is_empty() {
+            break;
+        }
+        let place = format!("connection string: parameter {number}");
+        let pair =
+            rest.split_once('=').and_then(|(key, after)| Some((key, split_value(after.trim_start())?)));
+        let Some((key, (value, after))) = pair.filter(|(_, (value, _))| !value.contains('\0')) else {
+            return err(format!(
+                "{place} needs the form Key=Value; put quotes around a value with a semicolon"
+            ));
+        };
+        rest = after;
+        let is_host = libpq_name(&OTHER_NAMES, &squash(key)) == Some("host");
+        match value.split_once(':').filter(|(_, port)| is_host && port.parse::<u16>().is_ok()) {
+            Some((host, port)) => {
+                s.set("host", host.to_owned(), Source::Conninfo)?;
+                s.set("port", port.to_owned(), Source::Conninfo)?;
+            }
+            None => set_parameter(s, key.trim(), value, &place)?,
+        }
+    }
+    Ok(())
+}
+
+/// A value, and the text after it.
+fn split_value(text: &str) -> Option<(String, &str)> {
+    let Some(quote) = text.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
+        let (value, rest) = text.split_once(';').unwrap_or((text, ""));
+        return Some((value.trim_end().to_owned(), rest));
+    };
+    let (mut value, mut rest) = (String::new(), &text[1..]);
+    loop {
+        let (part, after) = rest.split_once(quote)?;
+        value += part;
+        let Some(more) = after.strip_prefix(quote) else { return Some((value, after)) };
+        value.push(quote);
+        rest = more;
+    }
+}
