@@ -36,3 +36,7 @@ pub mod sampler;
 pub mod text;
 #[doc(hidden)]
 pub mod tui;
+
+// The paths that earlier programs use to embed the worker.
+#[doc(hidden)]
+pub use {postgres as pg, queue as ledger, queue::profile};

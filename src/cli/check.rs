@@ -6,7 +6,10 @@ use clap::Args;
 use tokio::time::timeout;
 
 use super::watched::Watched;
-use super::{Connect, Failure, Outcome, first_contact, open_sampler, print, print_warnings, sampler_setup};
+use super::{
+    Connect, Failure, Outcome, database_url, first_contact, open_sampler, print, print_warnings,
+    sampler_setup,
+};
 use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range};
@@ -36,7 +39,11 @@ pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
     let checked = timeout(args.timeout, check_queues(connect, &args, &mut unlisted)).await;
     let (level, text) = match checked {
         Ok(Ok(found)) => found,
-        Ok(Err(failure)) => (Level::Unknown, line(Level::Unknown, &failure.in_one_line())),
+        Ok(Err(failure)) => {
+            let has_url = database_url::find(connect, args.conninfo.as_ref()).is_some();
+            let failure = if has_url { database_url::mention(failure) } else { failure };
+            (Level::Unknown, line(Level::Unknown, &failure.in_one_line()))
+        }
         Err(_) => no_answer(&args, unlisted),
     };
     print(&format!("{text}\n"))?;

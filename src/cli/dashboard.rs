@@ -104,7 +104,8 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         Err(failure) if args.handler.is_none() => (None, Some(failure.line)),
         Err(failure) => return Err(failure),
     };
-    let options = settings::screen_options(&found, &args.appearance, start);
+    let mut options = settings::screen_options(&found, &args.appearance, start);
+    options.notes.extend(connect.uses_database_url.then(|| super::database_url::IS_USED.to_owned()));
     let mut setup = state::Setup::new(sampler.conninfo.address());
     setup.read_only = read_only;
     setup.label = target.as_ref().map(|t| t.label.clone().unwrap_or_else(|| t.name.clone()));

@@ -4,14 +4,14 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Args;
-use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Stdin};
 
 use super::{
     Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, resolve_writable_conninfo,
 };
 use crate::postgres::{Error, Purpose, Session, sqlstate};
 use crate::queue::{self, NewJob, Queue};
-use crate::text::parse_time;
+use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16, parse_long_time};
 
 #[derive(Debug, Args)]
 pub struct EnqueueArgs {
@@ -28,7 +28,7 @@ pub struct EnqueueArgs {
     #[arg(long, value_name = "KEY")]
     pub idempotency_key: Option<String>,
     /// Time until the job is due.
-    #[arg(long = "in", value_name = "TIME", value_parser = parse_time)]
+    #[arg(long = "in", value_name = "TIME", value_parser = parse_long_time)]
     pub after: Option<Duration>,
 }
 
@@ -36,6 +36,7 @@ pub struct EnqueueArgs {
 const BATCH: usize = 1000;
 /// A batch is committed early once its payloads reach this size, so that it doesn't take too long on a slow link.
 const BATCH_BYTES: usize = 1 << 20;
+const MAX_PAYLOAD_MIB: u64 = 128;
 
 pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
     let conninfo = resolve_writable_conninfo(connect, None)?;
@@ -106,14 +107,13 @@ fn choose_queue(mut queues: Vec<Queue>) -> Result<Queue, Failure> {
 }
 
 async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) -> NewJob) -> Outcome {
-    let mut lines = BufReader::new(tokio::io::stdin()).lines();
+    let mut lines = BufReader::new(tokio::io::stdin());
     let (mut batch, mut added, mut number) = (Vec::with_capacity(BATCH), 0, 0_u64);
     let (mut first_of_batch, mut bytes) = (1_u64, 0);
     loop {
-        let line = lines.next_line().await.map_err(|e| {
-            Failure::failed(format!(
-                "can't read standard input after line {number}: {e}; {added} jobs were added"
-            ))
+        let line = next_line(&mut lines).await.map_err(|e| {
+            let number = number + 1;
+            Failure::failed(format!("standard input, line {number}: {e}; {added} jobs were added"))
         })?;
         let end = line.is_none();
         number += u64::from(!end);
@@ -143,6 +143,22 @@ async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) ->
         if end {
             return print(&format!("{added} jobs added\n"));
         }
+    }
+}
+
+async fn next_line(input: &mut BufReader<Stdin>) -> Result<Option<String>, String> {
+    let mut bytes = Vec::new();
+    let mut bounded = input.take((MAX_PAYLOAD_MIB << 20) + 1);
+    match bounded.read_until(b'\n', &mut bytes).await.map_err(|e| e.to_string())? as u64 {
+        0 => Ok(None),
+        read if read > MAX_PAYLOAD_MIB << 20 => {
+            Err(format!("a payload may have at most {MAX_PAYLOAD_MIB} MiB"))
+        }
+        _ if is_utf16(&bytes) => Err(IS_UTF16.to_owned()),
+        _ => match str::from_utf8(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes)) {
+            Ok(line) => Ok(Some(line.trim_end_matches(['\r', '\n']).to_owned())),
+            Err(_) => Err("this isn't UTF-8; save it as UTF-8".to_owned()),
+        },
     }
 }
 

@@ -125,7 +125,7 @@ pub async fn run(
 }
 
 pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(), ScreenError> {
-    let themes = themes(&options)?;
+    let themes = themes(&options).map_err(|error| error.because_of(&options.notes))?;
     let mut signals = Signals::new()?;
     // Needed for replays. The dashboard already called this before starting its network thread.
     terminal::watch_panics();

@@ -7,7 +7,7 @@ use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
 use crate::sampler::Setup;
-use crate::text::{clean, quote_shell};
+use crate::text::{clean, did_you_mean, quote_shell};
 
 /// Number of tables that get a line of their own.
 const NAMED: usize = 5;
@@ -123,6 +123,9 @@ async fn describe_nothing(
     session: &Session,
     found: Candidates,
 ) -> Failure {
+    if let Some(failure) = describe_wrong_name(connect, session, &found).await {
+        return failure;
+    }
     let mut notes = [queue::release_warnings(session, &[]).await, left_out(&found)].concat();
     let is_untrusted = |(_, error): &(String, Error)| matches!(error, Error::Untrusted(_));
     let has_sure = found.sure().next().is_some();
@@ -167,7 +170,24 @@ async fn describe_nothing(
     }
     let what = if sure.is_empty() { "no job queue" } else { "no job queue with a profile" };
     let line = format!("found {what} in database {}", clean(&conninfo.dbname));
-    Failure { notes, ..Failure::failed(line) }
+    Failure { notes, is_wrong_place: true, ..Failure::failed(line) }
+}
+
+/// Names the queues that exist, if `--queue` names none of them.
+async fn describe_wrong_name(connect: &Connect, session: &Session, found: &Candidates) -> Option<Failure> {
+    const NAMED: usize = 20;
+    let wanted = connect.queue.as_deref()?;
+    let known = queue::open_all(session, &super::known_profiles(connect).ok()?).await.ok()?;
+    let guessed = found.sure().map(Draft::name).filter(|_| known.is_empty());
+    let names: Vec<&str> = known.iter().map(Queue::name).chain(guessed).collect();
+    if names.is_empty() || names.contains(&wanted) {
+        return None;
+    }
+    let more = if names.len() > NAMED { ", and more" } else { "" };
+    let (listed, near) = (names[..names.len().min(NAMED)].join(", "), did_you_mean(wanted, names.clone()));
+    Some(Failure::failed(clean(&format!(
+        "found no job queue {wanted}; this database has {listed}{more}{near}"
+    ))))
 }
 
 async fn other_databases(session: &Session) -> Result<Vec<String>, Error> {

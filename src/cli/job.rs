@@ -8,7 +8,7 @@ use super::watched::Watched;
 use super::{Connect, Failure, Outcome, failures, leases, operation, print, sampler_setup, settings};
 use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
-use crate::text::{bytes_count, clean, job_name};
+use crate::text::{bytes_count, clean, did_you_mean, job_name};
 
 #[derive(Debug, Args)]
 #[command(subcommand_negates_reqs = true)]
@@ -68,7 +68,7 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
 pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
     match (args.command, args.job) {
         (Some(command), None) => run_command(connect, command).await,
-        (None, Some(job)) => show(connect, &job, args.payload, args.json).await,
+        (None, Some(job)) => show(connect, operation::plain_id(&job), args.payload, args.json).await,
         _ => Err(Failure::usage("job: give the id or type of a job, or one command")),
     }
 }
@@ -102,8 +102,14 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let name = clean(wanted);
         let is_hidden = samples.iter().any(|s| s.evidence.row_security.current() == Some(&true));
         let hidden = if is_hidden { ", or row security hides it from this role" } else { "" };
+        let backlogs = samples.iter().filter_map(|sample| tracker.facts(sample).backlog);
+        let lists = backlogs.flat_map(|b| [&b.ready, &b.scheduled, &b.running, &b.failed, &b.done]);
+        let types = lists.filter_map(|list| list.value()).flat_map(|list| &list.types);
+        let near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()));
         return Err(Failure::failed(match unread.is_empty() {
-            true => format!("no job has the id or the type {name}; it may be done and deleted{hidden}"),
+            true => {
+                format!("no job has the id or the type {name}; it may be done and deleted{hidden}{near}")
+            }
             false => format!("can't look for job {name}: {}", unread.join("; ")),
         }));
     }

@@ -32,7 +32,9 @@ pub(super) fn run(args: &ManArgs) -> Outcome {
         return write(folder, &pages);
     }
     let wanted = args.name.as_ref().map_or_else(|| "pgwake".to_owned(), |name| format!("pgwake-{name}"));
-    let Some((_, text)) = pages.iter().find(|(name, _)| *name == wanted) else {
+    // The commands of `pgwake job` also work without it.
+    let of_job = wanted.replacen("pgwake-", "pgwake-job-", 1);
+    let Some((_, text)) = pages.iter().find(|(name, _)| *name == wanted || *name == of_job) else {
         let known: Vec<&str> = pages.iter().filter_map(|(name, _)| name.strip_prefix("pgwake-")).collect();
         let name = clean(wanted.trim_start_matches("pgwake-"));
         return Err(Failure::usage(format!(

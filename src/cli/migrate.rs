@@ -70,7 +70,7 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
         queue::create_queue(&session, name, is_outbox).await?;
         print(&format!("queue {name} is there: table pgwake.{name}, channel pgwake_{name}\n"))?;
     }
-    report_open_functions(&session).await;
+    report_rights(&session).await;
     if args.scratch {
         let mut chosen = choose_profiles(connect, args.conninfo.as_deref())?;
         if connect.queue.is_none() && chosen.iter().all(|p| p.optional) {
@@ -103,12 +103,15 @@ fn failure(address: &str, error: &Error) -> Failure {
     Failure::failed(format!("can't finish the migration of {address}: {error}{advice}"))
 }
 
-/// Warns if everybody may call the functions for workers, and prints the SQL that fixes it.
-async fn report_open_functions(session: &Session) {
-    let checks = match doctor::check_functions(session).await {
-        Ok(checks) => checks,
-        Err(e) => return print_err(format_args!("pgwake: can't check who may call its functions: {e}")),
-    };
+/// Warns if everybody may call the functions for workers, or the operator's role lacks rights, and prints the fix.
+async fn report_rights(session: &Session) {
+    let checks =
+        match tokio::try_join!(doctor::check_functions(session), doctor::check_operator_role(session)) {
+            Ok((functions, role)) => [functions, role].concat(),
+            Err(e) => {
+                return print_err(format_args!("pgwake: can't check who may call its functions: {e}"));
+            }
+        };
     for check in checks.into_iter().filter(|check| check.standing == Standing::Warn) {
         print_err(format_args!("pgwake: warning: {}", check.found));
         print_err(format_args!("fix: {}", check.advice.unwrap_or_default()));

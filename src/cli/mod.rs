@@ -5,6 +5,7 @@ mod check;
 mod completions;
 mod config;
 mod dashboard;
+mod database_url;
 mod demo;
 mod doctor;
 mod drill;
@@ -61,9 +62,11 @@ pub struct Failure {
     code: u8,
     line: String,
     /// Set if the command refused to read a table because its owner isn't trusted. The user may then trust the owner.
-    untrusted: Option<UntrustedOwner>,
+    untrusted: Option<Box<UntrustedOwner>>,
     /// Set if the command found no queue in this database, so that pgwake can say what it has instead.
     no_queue_in: Option<Box<Conninfo>>,
+    /// Whether the database can't be reached or has no queue.
+    is_wrong_place: bool,
     /// What to try.
     notes: Vec<String>,
 }
@@ -72,10 +75,12 @@ impl Failure {
     /// Exit code 1.
     pub fn failed(why: impl Into<Box<dyn Error>>) -> Self {
         let why = why.into();
-        let mut causes =
-            std::iter::successors(Some(why.as_ref() as &(dyn Error + 'static)), |e| (**e).source());
-        let untrusted = causes.find_map(|error| error.downcast_ref::<UntrustedOwner>().cloned());
-        Self { code: 1, untrusted, ..Self::usage(why) }
+        let causes =
+            || std::iter::successors(Some(why.as_ref() as &(dyn Error + 'static)), |e| (**e).source());
+        let untrusted =
+            causes().find_map(|error| error.downcast_ref::<UntrustedOwner>().cloned().map(Box::new));
+        let is_wrong_place = causes().any(is_about_the_place);
+        Self { code: 1, untrusted, is_wrong_place, ..Self::usage(why) }
     }
 
     /// Ends the program with this code and prints nothing more.
@@ -85,13 +90,35 @@ impl Failure {
 
     /// Wrong usage, or no terminal: exit code 2.
     pub fn usage(why: impl ToString) -> Self {
-        Self { code: 2, line: why.to_string(), untrusted: None, no_queue_in: None, notes: Vec::new() }
+        Self {
+            code: 2,
+            line: why.to_string(),
+            untrusted: None,
+            no_queue_in: None,
+            is_wrong_place: false,
+            notes: Vec::new(),
+        }
     }
 
     /// The failure to open the queues of a database.
     fn of_opening(error: QueueError, conninfo: &Conninfo) -> Self {
         let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
         Self { no_queue_in, ..Self::failed(error) }
+    }
+}
+
+fn is_about_the_place(error: &(dyn Error + 'static)) -> bool {
+    use crate::postgres::Error::Connect;
+    use crate::worker::WorkerError;
+    let of_queue =
+        |error: &QueueError| matches!(error, QueueError::NoQueue(_) | QueueError::Pg(Connect { .. }));
+    match error.downcast_ref() {
+        Some(WorkerError::Queue(error)) => of_queue(error),
+        Some(WorkerError::Pg(Connect { .. })) => true,
+        _ => {
+            error.downcast_ref().is_some_and(of_queue)
+                || matches!(error.downcast_ref(), Some(Connect { .. }))
+        }
     }
 }
 
@@ -111,7 +138,7 @@ pub fn main() -> ExitCode {
             return ExitCode::SUCCESS;
         }
         // Monitoring systems take exit code 2 for CRITICAL, but a usage error says nothing about the queue.
-        Err(e) if std::env::args_os().any(|arg| arg == "check") => {
+        Err(e) if Cli::is_check(&Vec::from_iter(std::env::args_os())) => {
             let _ = print(&format!("{}\n", line(Level::Unknown, &one_line(&e))));
             Err(Failure::already_reported(Level::Unknown.exit_code()))
         }
@@ -130,6 +157,25 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> Outcome {
     logging::start();
+    let Some(url) = database_url::find(&cli.connect, database_url::argument_of(&cli)) else {
+        return run_and_explain(cli);
+    };
+    // A script must not change its target.
+    let only_looks = matches!(cli.command, None | Some(Command::Status(_)));
+    let connect = Connect { dbname: Some(url), uses_database_url: true, ..cli.connect.clone() };
+    match run_and_explain(cli) {
+        Err(failure) if failure.is_wrong_place && only_looks => {
+            print_err(format_args!("pgwake: {}", database_url::IS_USED));
+            // Running a command consumes its arguments.
+            let mut cli = Cli::read(std::env::args_os()).map_err(Failure::usage)?;
+            cli.connect = connect;
+            run_and_explain(cli)
+        }
+        outcome => outcome.map_err(database_url::mention),
+    }
+}
+
+fn run_and_explain(cli: Cli) -> Outcome {
     let connect = cli.connect.clone();
     match run_command(cli) {
         Err(failure) if failure.no_queue_in.is_some() => {
@@ -159,7 +205,7 @@ fn run_command(cli: Cli) -> Outcome {
         Some(Command::Replay(args)) => replay::run(connect, &args),
         Some(Command::Profile(args)) => block_on(profile::run(connect, args)),
         Some(Command::Runbook(args)) => runbook::run(connect, &args),
-        Some(Command::Screenshot(args)) => screenshot::run(&args),
+        Some(Command::Screenshot(args)) => screenshot::run(&args, settings::all_themes(connect)),
         Some(Command::Completions(args)) => completions::run(&args),
         Some(Command::Man(args)) => man::run(&args),
     }

@@ -16,11 +16,11 @@ use crate::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Which};
 use crate::operations::{Operator, audit_path};
 use crate::postgres::{Purpose, Session};
 use crate::queue::Queue;
-use crate::text::{clean, counted, parse_time};
+use crate::text::{clean, counted, parse_long_time};
 
 #[derive(Debug, Default, Args)]
 pub struct OperationArgs {
-    /// Ids of the jobs.
+    /// Ids of the jobs. "-" reads them from standard input.
     #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "older_than"])]
     pub ids: Vec<String>,
     /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
@@ -48,7 +48,7 @@ pub struct OperationArgs {
     #[arg(long, conflicts_with = "careful")]
     pub cancelled: bool,
     /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
     pub older_than: Option<Duration>,
     /// Also release leases that haven't expired. If the worker is still alive, the jobs run twice.
     #[arg(long)]
@@ -124,14 +124,29 @@ impl OperationArgs {
     }
 }
 
-pub(super) async fn run(connect: &Connect, action: JobAction, args: OperationArgs) -> Outcome {
+pub(super) async fn run(connect: &Connect, action: JobAction, mut args: OperationArgs) -> Outcome {
     let command = action.word().replace(' ', "-");
+    if args.ids == ["-"] {
+        args.ids = read_ids().map_err(|why| Failure::usage(format!("{command}: standard input: {why}")))?;
+    }
+    args.ids = args.ids.iter().map(|id| plain_id(id).to_owned()).collect();
     let which = args.which(&command, action)?;
     let operation = |queue: &str, which| Operation::Jobs { queue: queue.to_owned(), action, which };
     run_each(connect, action.word(), &args, &args.ids, |queue| {
         which.iter().cloned().map(|which| operation(queue, which)).collect()
     })
     .await
+}
+
+fn read_ids() -> Result<Vec<String>, String> {
+    let text = crate::config::read_all_text(std::io::stdin()).map_err(|e| e.to_string())?;
+    let ids: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
+    if ids.is_empty() { Err("it has no ids".to_owned()) } else { Ok(ids) }
+}
+
+/// People write `#12` for job 12.
+pub(super) fn plain_id(id: &str) -> &str {
+    id.strip_prefix('#').filter(|number| number.parse::<u64>().is_ok()).unwrap_or(id)
 }
 
 pub(super) async fn pause(connect: &Connect, on: bool, args: PauseArgs) -> Outcome {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::{Args, ValueEnum};
+use serde_json::{Value, json};
 
 use super::{
     Connect, Failure, Outcome, choose_profiles, first_contact, known_profiles, open_queues, print,
@@ -26,6 +27,9 @@ pub struct ProfileArgs {
     /// For check: also print every statement.
     #[arg(long)]
     pub sql: bool,
+    /// For check: print JSON.
+    #[arg(long, hide = true)]
+    pub json: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -46,10 +50,11 @@ pub(super) async fn run(connect: &Connect, args: ProfileArgs) -> Outcome {
         _ => Err(Failure::usage(format!("profile {problem}"))),
     };
     match args.what {
+        ProfileVerb::Check => check(connect, args).await,
+        _ if args.json => Err(Failure::usage("profile: --json works only with check")),
         ProfileVerb::List if args.of.is_empty() => print(&list(&known_profiles(connect)?)),
         ProfileVerb::List => Err(Failure::usage("profile list: takes no name")),
         ProfileVerb::Show => show(connect, &only_name("show: give one name")?),
-        ProfileVerb::Check => check(connect, args.of, args.sql).await,
         ProfileVerb::Suggest if args.of.is_empty() => list_candidates(connect).await,
         ProfileVerb::Suggest => {
             suggest(connect, &only_name("suggest: give one table, as schema.table")?).await
@@ -84,7 +89,7 @@ fn list(known: &[Profile]) -> String {
 fn show(connect: &Connect, name: &str) -> Outcome {
     for path in super::settings::profile_files(connect)? {
         if Profile::find(&path.display().to_string()).is_ok_and(|p| p.name == name) {
-            let text = std::fs::read_to_string(&path)
+            let text = crate::config::read_text(&path)
                 .map_err(|e| Failure::failed(format!("{}: {e}", path.display())))?;
             return print(&text);
         }
@@ -99,35 +104,69 @@ fn show(connect: &Connect, name: &str) -> Outcome {
     }
 }
 
-async fn check(connect: &Connect, named: Vec<String>, with_sql: bool) -> Outcome {
+async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     let mut connect = connect.clone();
-    connect.profile.extend(named);
+    connect.profile.extend(args.of);
     let conninfo = resolve_conninfo(&connect, None, None)?;
     let session = Session::connect(&conninfo, Purpose::Stats).await?;
     let profiles = choose_profiles(&connect, None)?;
-    report_mistakes(&session, &profiles).await?;
+    report_mistakes(&session, &profiles, args.json).await?;
     let queues = open_queues(&conninfo, &session, &profiles).await?;
-    let mut is_refused = false;
+    let (mut is_refused, mut values) = (false, Vec::new());
     for queue in &queues {
         let statements = queue.check(&session).await?;
         // Tolerate timeouts and missing privileges: another role may be allowed to change jobs.
         let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
         is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
+        if args.json {
+            values.push(as_json(queue, &statements));
+            continue;
+        }
         print(&summary(queue, &statements, rows_in_no_state(&session, queue).await))?;
-        if with_sql {
+        if args.sql {
             print(&statement_texts(&statements))?;
         }
+    }
+    if args.json {
+        print(&format!("{:#}\n", json!(values)))?;
     }
     if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
 }
 
+fn as_json(queue: &Queue, statements: &[CheckedStatement]) -> Value {
+    let statement = |s: &CheckedStatement| {
+        json!({
+            "name": s.name,
+            "pass": s.pass,
+            "sql": s.sql,
+            "cost": s.plan["Total Cost"],
+            "rows": s.plan["Plan Rows"],
+            "plan": s.plan_lines(),
+            "flaw": s.flaw,
+            "trouble": s.trouble,
+        })
+    };
+    let profile = queue.profile();
+    crate::export::with_old_keys(json!({
+        "queue": queue.name(),
+        "library": profile.library_name(),
+        "relation": profile.relation(),
+        "channel": queue.channel(),
+        "fencing": profile.fencing.verdict(),
+        "cannot": limits(queue),
+        "statements": statements.iter().map(statement).collect::<Vec<_>>(),
+    }))
+}
+
 /// Prints all that the named profiles get wrong about their tables, and fails if there's anything.
-async fn report_mistakes(session: &Session, profiles: &[Profile]) -> Outcome {
+async fn report_mistakes(session: &Session, profiles: &[Profile], is_json: bool) -> Outcome {
     let mut found = 0;
     for profile in profiles.iter().filter(|profile| !profile.optional) {
         let mistakes = queue::find_mistakes(session, profile).await?;
         found += mistakes.len() as u64;
-        if !mistakes.is_empty() {
+        if is_json {
+            super::print_warnings(&mistakes);
+        } else if !mistakes.is_empty() {
             let lines: String = mistakes.iter().map(|text| format!("  ✖ {text}\n")).collect();
             print(&format!("{}  {}\n{lines}", profile.name, clean(&profile.relation())))?;
         }

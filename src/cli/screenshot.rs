@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use serde::Deserialize;
 
 use super::{Failure, Outcome, print, print_err};
 use crate::config::create_file;
@@ -14,13 +15,17 @@ use crate::recording::{self, Recording};
 use crate::text::parse_time;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{Msg, Setup, update};
-use crate::tui::{Theme, screenshot};
+use crate::tui::{Theme, Themes, screenshot};
 
 #[derive(Debug, Args)]
 pub struct ScreenshotArgs {
     /// A recording made with `--record`.
-    #[arg(value_name = "RECORDING")]
+    #[arg(value_name = "RECORDING", required = true, default_value = "", hide_default_value = true)]
+    #[arg(value_parser = |text: &str| Ok::<_, String>(PathBuf::from(text)))]
     pub recording: PathBuf,
+    /// Draw the pictures that tests/recordings/pictures.toml lists, into a folder [default: screenshots].
+    #[arg(long, hide = true, conflicts_with_all = ["recording", "screen", "size", "at", "keys"])]
+    pub all: bool,
     /// Number of the screen.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub screen: u8,
@@ -52,7 +57,18 @@ pub fn parse_size(text: &str) -> Result<(u16, u16), String> {
     Ok((part(width)?, part(height)?))
 }
 
-pub(super) fn run(args: &ScreenshotArgs) -> Outcome {
+/// `errors` are those of the files of the user's own themes.
+pub(super) fn run(args: &ScreenshotArgs, (themes, errors): (Themes, Vec<String>)) -> Outcome {
+    if args.all {
+        let folder = args.output.as_deref().unwrap_or(Path::new("screenshots"));
+        for (name, svg) in listed_pictures(Path::new("tests/recordings"))? {
+            let path = folder.join(name);
+            std::fs::create_dir_all(path.parent().unwrap_or(folder))?;
+            write(&path, &svg)?;
+        }
+        return Ok(());
+    }
+    let theme = themes.get(&args.theme).map_err(|e| Failure::usage(e.because_of(&errors)))?;
     let recording = open_recording(&args.recording)?;
     if let Some(broken) = &recording.broken {
         print_err(format_args!("pgwake: {} is damaged: {broken}", args.recording.display()));
@@ -63,7 +79,7 @@ pub(super) fn run(args: &ScreenshotArgs) -> Outcome {
         theme: args.theme.clone(),
         at: args.at,
     };
-    let svg = picture.draw(recording)?;
+    let svg = picture.draw_in(&theme, recording)?;
     match &args.output {
         Some(path) => write(path, &svg),
         None => print(&svg),
@@ -81,7 +97,10 @@ pub struct Picture {
 
 impl Picture {
     pub fn draw(&self, recording: Recording) -> Result<String, Failure> {
-        let theme = Theme::load(&self.theme).map_err(Failure::usage)?;
+        self.draw_in(&Theme::load(&self.theme).map_err(Failure::usage)?, recording)
+    }
+
+    fn draw_in(&self, theme: &Theme, recording: Recording) -> Result<String, Failure> {
         let mut playback = playback(recording, |setup| setup)?;
         let mut app = playback.app();
         let at = self.at.map_or(playback.end(), |at| playback.begin() + at);
@@ -94,9 +113,52 @@ impl Picture {
             let _ = update(&mut app, Msg::Key(key), now);
         }
         let title = format!("pgwake, {}", app.clock(now.wall));
-        let buf = screenshot::screen(&mut app, self.size, now, &theme);
-        Ok(screenshot::svg(&buf, &theme, &title))
+        let buf = screenshot::screen(&mut app, self.size, now, theme);
+        Ok(screenshot::svg(&buf, theme, &title))
     }
+}
+
+/// A picture in `pictures.toml`.
+#[derive(Deserialize)]
+struct Listed {
+    /// A `*` stands for the theme.
+    name: String,
+    recording: String,
+    #[serde(default)]
+    keys: String,
+    size: Option<String>,
+    /// `*` is every theme.
+    theme: Option<String>,
+    at: Option<String>,
+    /// Only an animation has them.
+    frames: Option<toml::Value>,
+}
+
+/// File names and contents of the still pictures that `pictures.toml` in this folder lists.
+pub fn listed_pictures(folder: &Path) -> Result<Vec<(String, String)>, Failure> {
+    #[derive(Deserialize)]
+    struct List {
+        picture: Vec<Listed>,
+    }
+    let path = folder.join("pictures.toml");
+    let failed = |why: String| Failure::failed(format!("{}: {why}", path.display()));
+    let text = crate::config::read_text(&path).map_err(|e| failed(e.to_string()))?;
+    let list: List = toml::from_str(&text).map_err(|e| failed(e.message().to_owned()))?;
+    let (themes, mut pictures) = (Themes::built_in(), Vec::new());
+    for entry in list.picture.iter().filter(|entry| entry.frames.is_none()) {
+        let wanted = entry.theme.as_deref().unwrap_or("dark");
+        for theme in themes.names().filter(|name| wanted == "*" || wanted == *name) {
+            let picture = Picture {
+                keys: entry.keys.clone(),
+                size: parse_size(entry.size.as_deref().unwrap_or("120x36")).map_err(failed)?,
+                theme: theme.to_owned(),
+                at: entry.at.as_deref().map(parse_time).transpose().map_err(failed)?,
+            };
+            let recording = open_recording(&folder.join(&entry.recording).with_extension("jsonl"))?;
+            pictures.push((format!("{}.svg", entry.name.replace('*', theme)), picture.draw(recording)?));
+        }
+    }
+    Ok(pictures)
 }
 
 /// Prepares a recording to be played, with its setup changed by `change`.

@@ -8,7 +8,7 @@ use etcetera::BaseStrategy;
 
 use super::event_loop::{Appearance, ScreenOptions};
 use super::{Connect, Failure, Outcome};
-use crate::config::{Settings, Target, others_may_change};
+use crate::config::{Settings, Target, others_may_change, read_text};
 use crate::postgres::{Conninfo, Setting, Source};
 use crate::queue::profile::Profile;
 use crate::text::{clean, quote_conninfo, quote_shell};
@@ -52,7 +52,7 @@ pub(super) fn load(connect: &Connect) -> Result<LoadedSettings, Failure> {
         return Ok(LoadedSettings { settings: Settings::default(), path: None, exists: false });
     };
     let shown = path.display().to_string();
-    let text = match std::fs::read_to_string(&path) {
+    let text = match read_text(&path) {
         Ok(text) => text,
         Err(e) if e.kind() == std::io::ErrorKind::NotFound && !named => {
             return Ok(LoadedSettings { settings: Settings::default(), path: Some(path), exists: false });
@@ -135,8 +135,16 @@ pub(super) fn toml_files_in(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten();
     let mut files: Vec<PathBuf> = entries.filter_map(|e| e.ok().map(|e| e.path())).collect();
     files.sort();
-    files.retain(|p| p.extension().is_some_and(|e| e == "toml"));
+    // Editors and macOS leave hidden files beside the real ones.
+    files.retain(|p| !p.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")));
+    files.retain(|p| p.extension().is_some_and(|e| e.eq_ignore_ascii_case("toml")));
     files
+}
+
+/// The themes for a command that needs no other setting, and the errors of their files.
+pub(super) fn all_themes(connect: &Connect) -> (Themes, Vec<String>) {
+    let (path, _) = config_path(connect.config.as_deref());
+    load_themes(&LoadedSettings { settings: Settings::default(), path, exists: false })
 }
 
 /// Loads the built-in themes and those in the folder `themes` next to the configuration file. Also returns their errors.
@@ -146,7 +154,7 @@ fn load_themes(found: &LoadedSettings) -> (Themes, Vec<String>) {
     loop {
         let (before, mut errors) = (left.len(), Vec::new());
         left.retain(|path| {
-            let text = std::fs::read_to_string(path).map_err(|e| e.to_string());
+            let text = read_text(path).map_err(|e| e.to_string());
             let added = text.and_then(|text| themes.add(&text).map_err(|e| e.to_string()));
             errors.extend(added.as_ref().err().map(|why| format!("{}: {why}", path.display())));
             added.is_err()

@@ -212,7 +212,10 @@ impl Worker {
         let mut was_suspended = false;
         loop {
             let (result, requests) = self.run_until_signal(&mut signals, was_suspended).await;
-            summary.add(&result?);
+            summary.add(&result.map_err(|error| match error {
+                WorkerError::Queue(error) => Failure::of_opening(error, &self.setup.conninfo),
+                other => other.into(),
+            })?);
             if !requests.suspend || requests.quit.is_some() {
                 return Ok(summary);
             }

@@ -11,6 +11,7 @@ mod reader;
 mod settings;
 mod settings_table;
 mod target;
+mod text_file;
 mod validate;
 
 #[doc(hidden)]
@@ -21,6 +22,9 @@ pub use keymap::Keymap;
 pub use reader::ConfigError;
 pub use settings::WorkerSettings;
 #[doc(hidden)]
+pub use settings::WorkerSettings as Worker;
+#[doc(hidden)]
 pub use settings::{HandlerKind, Handling, Sampling, Settings, Thresholds};
 #[doc(hidden)]
 pub use target::Target;
+pub(crate) use text_file::{read_all_text, read_text};

@@ -25,15 +25,15 @@ impl SharedServer {
         database: &str,
         profiles: &[Profile],
     ) -> Result<(Conninfo, Session), DemoError> {
+        let conninfo = self.create_database(database).await?;
+        let session = install_queues(&conninfo, profiles).await?;
+        Ok((conninfo, session))
+    }
+
+    pub(super) async fn create_database(&self, database: &str) -> Result<Conninfo, DemoError> {
         let admin = Session::connect(&self.conninfo("postgres")?, Purpose::Command).await?;
         queue::create_database(&admin, database).await?;
-        let conninfo = self.conninfo(database)?;
-        let session = Session::connect(&conninfo, Purpose::Command).await?;
-        queue::migrate(&session).await?;
-        for queue in queue::open_all(&session, profiles).await? {
-            queue::mark_scratch(&session, &queue).await?;
-        }
-        Ok((conninfo, session))
+        self.conninfo(database)
     }
 
     fn conninfo(&self, database: &str) -> Result<Conninfo, DemoError> {
@@ -64,4 +64,17 @@ impl SharedServer {
 pub(super) fn conninfo_of(text: String) -> Result<Conninfo, DemoError> {
     let options = postgres::Options { conninfo: Some(text), ..postgres::Options::default() };
     Ok(Conninfo::resolve(&options, &|_| None)?)
+}
+
+/// Creates these queues in a new database, and marks them as scratch.
+pub(super) async fn install_queues(
+    conninfo: &Conninfo,
+    profiles: &[Profile],
+) -> Result<Session, DemoError> {
+    let session = Session::connect(conninfo, Purpose::Command).await?;
+    queue::migrate(&session).await?;
+    for queue in queue::open_all(&session, profiles).await? {
+        queue::mark_scratch(&session, &queue).await?;
+    }
+    Ok(session)
 }

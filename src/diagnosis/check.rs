@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::figures::{FIGURES, Figure, Unit};
+use super::figures::{FIGURES, Figure, UNATTENDED, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::nothing_starts::SHORT_LOOK;
 use super::findings::{FINDINGS, is_server_wide};
@@ -86,8 +86,8 @@ pub(crate) fn check_listed(
     let (mut problems, mut data) = (Problems::default(), Vec::new());
     problems.all.extend(describe_unlisted(unlisted).map(|cut| (Level::Unknown, cut)));
     for (at, sample) in samples.iter().enumerate() {
-        check_findings(sample, at == 0, tracker, &mut problems);
-        for figure in FIGURES {
+        check_findings(sample, at == 0, tracker, ranges, &mut problems);
+        for figure in FIGURES.iter().chain([&UNATTENDED]) {
             let known = problems.all.len();
             data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
             if at > 0 && figure.is_server_wide() {
@@ -119,13 +119,22 @@ fn is_about_reports(trouble: &Trouble) -> bool {
     matches!(trouble, Trouble::NotApplicable(why) if reasons.contains(&why.as_str()))
 }
 
-fn check_findings(sample: &Sample, is_first: bool, tracker: &Tracker, problems: &mut Problems) {
+fn check_findings(
+    sample: &Sample,
+    is_first: bool,
+    tracker: &Tracker,
+    ranges: &Ranges,
+    problems: &mut Problems,
+) {
     let facts = tracker.facts(sample);
     if sample.workers.trouble().is_some_and(is_about_reports) {
         problems.unseen.insert(REPORTS);
     }
     let is_new = |f: &&Finding| f.figure.is_none() && (is_first || !is_server_wide(f));
-    for finding in FINDINGS.iter().filter(is_new) {
+    let has_own_limit =
+        ranges.warning.iter().chain(&ranges.critical).any(|(name, _)| name == UNATTENDED.name)
+            && (UNATTENDED.read)(sample).is_current();
+    for finding in FINDINGS.iter().filter(is_new).filter(|f| f.name != "no-worker" || !has_own_limit) {
         let judged = finding.judge(facts);
         match &judged.verdict {
             Verdict::Bad => {
@@ -201,7 +210,10 @@ fn check_figure(
         }
         _ => {}
     }
-    datum(&name, figure, reading.current().copied().flatten(), warning, critical)
+    let old = RENAMED.iter().filter(|(_, new)| *new == figure.name);
+    let labels = std::iter::once(name).chain(old.map(|(old, _)| format!("{} {old}", sample.queue)));
+    let value = reading.current().copied().flatten();
+    labels.map(|label| datum(&label, figure, value, warning, critical)).collect::<Vec<_>>().join(" ")
 }
 
 pub fn line(level: Level, text: &str) -> String {

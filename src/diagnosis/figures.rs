@@ -30,7 +30,7 @@ text_enum! {
 
 impl Figure {
     pub fn find(name: &str) -> Option<&'static Self> {
-        FIGURES.iter().find(|f| f.name == name)
+        FIGURES.iter().chain([&UNATTENDED]).find(|f| f.name == name)
     }
 
     /// Whether the figure is the same for all queues, so that a problem with it is reported only once.
@@ -77,3 +77,11 @@ pub const FIGURES: &[Figure] = &[
     figure!("longest_transaction", "longest transaction", Seconds, |s| s.evidence.longest_transaction.clone(), no_limits),
     figure!("connections", "connections", Percent, |s| s.connections.map(|(used, most)| (*most > 0).then(|| *used as f64 * 100.0 / *most as f64)), |_| (Some(Range::up_to(90.0)), None)),
 ];
+
+/// Ready jobs while no worker is alive. Earlier checks set limits on it, in place of the finding `no-worker`.
+pub(super) const UNATTENDED: Figure = figure!("unattended", "unattended", Count, unattended, no_limits);
+
+fn unattended(s: &Sample) -> Reading<Option<f64>> {
+    let alive = s.workers_alive();
+    if alive.current() == Some(&0) { count(&s.counts.ready) } else { alive.map(|_| Some(0.0)) }
+}

@@ -14,7 +14,7 @@ mod settings;
 
 use std::time::Duration;
 
-pub(crate) use schema::functions as check_functions;
+pub(crate) use schema::{functions as check_functions, operator_role as check_operator_role};
 pub use server::describe_connection;
 
 use tokio::time::timeout;
@@ -53,6 +53,7 @@ pub async fn run_checks(
     checks.run("role", grants::role(session)).await;
     checks.run("schema", schema::version(session)).await;
     checks.run(schema::FUNCTIONS, schema::functions(session)).await;
+    checks.run(schema::OPERATOR, schema::operator_role(session)).await;
     let queues = checks.open_queues(profiles.clone()).await;
     let releases = async {
         let lines = queue::release_warnings(session, &profiles).await;

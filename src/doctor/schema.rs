@@ -148,3 +148,22 @@ fn on_functions(verb: &str, functions: &[String], whom: &str) -> Vec<String> {
     let statement = |some: &[String]| format!("{verb} execute on function {} {whom};", some.join(", "));
     functions.chunks(FUNCTIONS_PER_STATEMENT).map(statement).collect()
 }
+
+/// Whether the operator's role was set up here before the schema had pauses.
+const IS_OPERATOR_BEHIND: &str = "
+select exists (
+  select from pg_roles r, pg_namespace n, pg_class actions, pg_class pauses
+  where r.rolname = 'pgwake_operator' and n.nspname = 'pgwake'
+    and actions.relnamespace = n.oid and actions.relname = 'actions'
+    and pauses.relnamespace = n.oid and pauses.relname = 'pauses'
+    and has_table_privilege(r.oid, actions.oid, 'insert') and not has_table_privilege(r.oid, pauses.oid, 'insert'))";
+
+pub(super) const OPERATOR: &str = "operator role";
+
+pub(crate) async fn operator_role(session: &Session) -> Result<Vec<Check>, Error> {
+    let is_behind: bool = session.query_one(IS_OPERATOR_BEHIND, &[]).await?.field(0)?;
+    let check =
+        Check::warn(OPERATOR, "the role pgwake_operator is older than the schema, and can't pause jobs")
+            .advice("as a superuser in this database, run: pgwake migrate --print-roles | psql");
+    Ok(Vec::from_iter(is_behind.then_some(check)))
+}

@@ -3,15 +3,17 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::old_keys::with_old_keys;
 use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
 use crate::model::{
-    Backlog, Lease, LibraryWorker, OtherStates, Quality, Reading, Sample, ScanReason, Server, WorkerRow,
+    Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Quality, Reading, Sample, ScanReason, Server,
+    WorkerRow,
 };
 
 /// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
 /// have observed all samples so far, because an alert fires only after its condition has lasted long enough.
 pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
-    json!({
+    with_old_keys(json!({
         "server": {
             "address": server.address,
             "version": server.version,
@@ -21,9 +23,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
         "queues_unlisted": server.unlisted,
         "queues": samples
             .iter()
-            .map(|s| queue(server, s, tracker))
+            .map(|s| with_old_keys(queue(server, s, tracker)))
             .collect::<Vec<_>>(),
-    })
+    }))
 }
 
 fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
@@ -94,7 +96,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
 fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
     let e = &s.evidence;
     json!({
-        "notify_commit_lock": reading(&s.notify_lock),
+        "notify_commit_lock": reading(&s.notify_lock.map(|lock| notify_lock(lock, s))),
         "connections": reading(&s.connections.map(|(used, max)| json!({ "used": used, "max": max }))),
         "connection_limits_reached": s.clients.limits.current(),
         "recent_reconnects": s.clients.reconnects,
@@ -113,6 +115,13 @@ fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
         "notify_triggers": b.map(|b| reading(&b.triggers)),
         "table": b.map(|b| reading(&b.table)),
     })
+}
+
+fn notify_lock(lock: &NotifyLock, s: &Sample) -> Value {
+    let holder = s.sessions.current().and_then(|all| all.iter().find(|one| Some(one.pid) == lock.holder));
+    let mut value = json!(lock);
+    value["transaction_age"] = json!(holder.and_then(|holder| holder.transaction_age));
+    value
 }
 
 /// `{value, quality, at}`, with a `reason` if the newest attempt failed. An unknown value is null, never zero.
@@ -195,7 +204,7 @@ fn library_worker(w: &LibraryWorker, s: &Sample) -> Value {
 }
 
 pub fn lease(queue: &str, l: &Lease, s: &Sample) -> Value {
-    json!({
+    with_old_keys(json!({
         "queue": queue,
         "id": l.id,
         "type": l.job_type,
@@ -207,7 +216,7 @@ pub fn lease(queue: &str, l: &Lease, s: &Sample) -> Value {
         "attempts": l.attempts,
         "max_attempts": l.max_attempts,
         "expiries": l.expiries,
-    })
+    }))
 }
 
 #[cfg(test)]

@@ -5,9 +5,12 @@ pub mod http;
 mod json;
 mod log;
 pub mod metrics;
+mod old_keys;
 mod text;
 
 pub use json::{lease, status};
 pub(crate) use log::reconnect_text;
 pub use log::{Log, event_text, found_text};
 pub use text::{leases, status as status_text};
+
+pub(crate) use old_keys::with_old_keys;

@@ -129,7 +129,14 @@ async fn preview_job(
     id: &str,
 ) -> Result<(), Error> {
     // Read the row version first. If the job changes before its details are read, the action won't apply.
-    preview.jobs.extend(queue.find_to_change(session, id).await?);
+    match queue.find_to_change(session, id).await {
+        Err(e) if e.is_about_a_row() => {
+            preview.target = format!("job {}", clean(id));
+            preview.refusal = Some(format!("queue {} has no ids of this form", queue.name()));
+            return Ok(());
+        }
+        found => preview.jobs.extend(found?),
+    }
     let facts = queue.job(session, id, false).await?;
     let now = queue::server_now(session).await?;
     preview.target = format!("job {}", clean(id));

@@ -21,6 +21,8 @@ pub struct CheckedStatement {
     pub trouble: Option<String>,
     /// Whether no index finds its rows, however small the table is.
     pub scans_table: bool,
+    /// Its plan, as EXPLAIN gives it in JSON. Null if it wasn't explained.
+    pub(crate) plan: Value,
 }
 
 /// Type and value of each parameter, `{id}` for an id. `None`: the statement isn't explained.
@@ -72,6 +74,20 @@ fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
 
 const PASS: &[&str] = &["counts", "oldest_ready", "next_scheduled", "leases", "locked_rows"];
 
+impl CheckedStatement {
+    /// A line for each node of the plan.
+    pub(crate) fn plan_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        super::explain::walk(&self.plan, &mut |node| {
+            let words = ["Node Type", "Index Name", "Relation Name"].map(|key| node[key].as_str());
+            lines.extend(
+                words[0].map(|_| clean_block(&words.into_iter().flatten().collect::<Vec<_>>().join(" "))),
+            );
+        });
+        lines
+    }
+}
+
 impl Queue {
     /// Explains the queue's statements, except those of workers.
     ///
@@ -85,6 +101,7 @@ impl Queue {
                 flaw: None,
                 trouble: None,
                 scans_table: false,
+                plan: Value::Null,
                 name,
             };
             match self.explain(session, &checked.name, sql).await {
@@ -92,6 +109,7 @@ impl Queue {
                     let plan = &plan[0]["Plan"];
                     let small = self.profile().library.as_ref().and_then(|library| library.scan_limit());
                     checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?, small);
+                    checked.plan = plan.clone();
                     checked.scans_table = scans(plan, &self.profile().table);
                 }
                 Ok(None) => {}

@@ -16,6 +16,16 @@ pub async fn create_database(session: &Session, name: &str) -> Result<(), Error>
     session.batch(&format!("create database {}", quote_ident(name)), CREATE_WITHIN).await
 }
 
+/// Keeps other roles out.
+pub(crate) async fn close_database(session: &Session, name: &str) -> Result<(), Error> {
+    session.batch(&format!("revoke all on database {} from public", quote_ident(name)), DEADLINE).await
+}
+
+pub(crate) async fn drop_database(session: &Session, name: &str) -> Result<(), Error> {
+    session.batch("set statement_timeout = '60s'", DEADLINE).await?;
+    session.batch(&format!("drop database {} with (force)", quote_ident(name)), CREATE_WITHIN).await
+}
+
 pub async fn terminate_listeners(session: &Session) -> Result<usize, Error> {
     let pids = listeners(session).await?;
     for pid in &pids {

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::model::{Event, Sample, Stamped};
+use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16};
 
 /// Version of the format. Newer ones are refused.
 const VERSION: u32 = 1;
@@ -117,7 +118,11 @@ pub enum RecordError {
 pub fn read(input: impl BufRead) -> Result<Recording, RecordError> {
     let mut input = input;
     let header = next_line(&mut input)?.unwrap_or_default();
-    let header: Header = serde_json::from_slice(&header).map_err(|_| RecordError::NotARecording)?;
+    if is_utf16(&header) {
+        return Err(io::Error::other(IS_UTF16).into());
+    }
+    let header = header.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&header);
+    let header: Header = serde_json::from_slice(header).map_err(|_| RecordError::NotARecording)?;
     if header.pgwake_recording > VERSION {
         return Err(RecordError::TooNew(header.pgwake_recording));
     }
@@ -125,7 +130,7 @@ pub fn read(input: impl BufRead) -> Result<Recording, RecordError> {
     let mut samples = BTreeMap::new();
     for number in 2.. {
         let Some(line) = next_line(&mut input)? else { break };
-        if line.is_empty() {
+        if line.trim_ascii().is_empty() {
             continue;
         }
         match parse_event(&line, &mut samples) {

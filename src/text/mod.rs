@@ -3,6 +3,7 @@
 //! All text from a database goes through [`clean()`] once, as soon as it's read.
 
 mod clean;
+mod encoding;
 mod format;
 mod ident;
 mod secret;
@@ -11,6 +12,7 @@ mod time;
 mod width;
 
 pub use clean::{clean, clean_block};
+pub(crate) use encoding::{BYTE_ORDER_MARK, IS_UTF16, decode, is_utf16};
 pub(crate) use format::job_name;
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};
 pub(crate) use ident::{channel_after, sql_name, without_line_comments};
@@ -19,6 +21,7 @@ pub use ident::{
 };
 pub use secret::{holds_secret, without_secrets};
 pub use statement::without_literals;
+pub(crate) use time::parse_long_time;
 pub use time::{keep_text, parse_keep, parse_time, time_text};
 pub use width::{fit, fit_middle, hang, pad_left, width, wrap};
 
@@ -31,7 +34,7 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
         .into_iter()
         // Words of very different length never match. Skipping them avoids slow comparisons with very long input.
         .filter(|k| word.len().abs_diff(k.len()) <= 4)
-        .map(|k| (strsim::damerau_levenshtein(&word, &k.replace('-', "_")), k))
+        .map(|k| (strsim::damerau_levenshtein(&word, &k.replace('-', "_").to_lowercase()), k))
         .filter(|(distance, k)| *distance <= (k.len() / 3).clamp(1, 4))
         .min()
         .map(|(_, k)| format!("; did you mean {k}?"))

@@ -7,13 +7,29 @@ const WEEK: f64 = 604_800.0;
 /// Longest time for [`parse_keep`], in seconds.
 const TEN_YEARS: f64 = 3650.0 * 86_400.0;
 
-/// Parses `500ms`, `30s`, `2m`, `1h` or `7d`. A number without a unit is in seconds.
+/// The spellings of each unit, and its seconds.
+const UNITS: [(&str, f64); 6] = [
+    ("ms msec msecs millisecond milliseconds", 0.001),
+    ("s sec secs second seconds", 1.0),
+    ("m min mins minute minutes", 60.0),
+    ("h hr hrs hour hours", 3600.0),
+    ("d day days", 86_400.0),
+    ("w week weeks", WEEK),
+];
+
+/// Parses `500ms`, `1h30m` or `2 days`. A number alone is in seconds.
 pub fn parse_time(text: &str) -> Result<Duration, String> {
     let seconds = seconds(text)?;
     if !(0.001..=WEEK).contains(&seconds) {
         return Err("a time must be between 1ms and a week".to_owned());
     }
     Ok(Duration::from_secs_f64(seconds))
+}
+
+/// Like [`parse_time`], for ages and delays, which may be longer than any interval.
+pub(crate) fn parse_long_time(text: &str) -> Result<Duration, String> {
+    let seconds = Some(seconds(text)?).filter(|seconds| (0.001..=TEN_YEARS).contains(seconds));
+    seconds.map(Duration::from_secs_f64).ok_or_else(|| "a time must be between 1ms and 3650d".to_owned())
 }
 
 /// Parses how long to keep something: `0`, a time such as `7d`, or `forever`, which is `None`.
@@ -40,19 +56,34 @@ pub fn keep_text(keep: Option<Duration>) -> String {
 }
 
 fn seconds(text: &str) -> Result<f64, String> {
-    let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let number: f64 = number
-        .parse()
-        .map_err(|_| "a time needs a number and a unit, such as 500ms, 30s or 2m".to_owned())?;
-    match unit {
-        "ms" => Ok(number / 1000.0),
-        "" | "s" => Ok(number),
-        "m" | "min" => Ok(number * 60.0),
-        "h" => Ok(number * 3600.0),
-        "d" => Ok(number * 86_400.0),
-        _ => Err("the unit of a time must be ms, s, m, h or d".to_owned()),
+    let (mut rest, mut sum) = (text.trim(), None);
+    loop {
+        let (number, after) = split_while(rest, |c| c.is_ascii_digit() || c == '.');
+        let (unit, after) = split_while(after, char::is_alphabetic);
+        let number: f64 = number
+            .parse()
+            .map_err(|_| "a time needs a number and a unit, such as 500ms, 30s or 1h30m".to_owned())?;
+        let is_unit = |name: &str| name.eq_ignore_ascii_case(unit);
+        let seconds = match UNITS.iter().find(|(names, _)| names.split(' ').any(is_unit)) {
+            // Elsewhere, that's a month.
+            _ if unit == "M" => return Err("write m for minutes, or a number of days".to_owned()),
+            Some((_, seconds)) => *seconds,
+            None if unit.is_empty() && after.is_empty() && sum.is_none() => 1.0,
+            None => return Err("the unit of a time must be ms, s, m, h, d or w".to_owned()),
+        };
+        let part = if seconds < 1.0 { number / 1000.0 } else { number * seconds };
+        let total = part + sum.unwrap_or(0.0);
+        if after.is_empty() {
+            return Ok(total);
+        }
+        (rest, sum) = (after, Some(total));
     }
+}
+
+/// The characters at the start that fit, and the rest without the spaces before it.
+fn split_while(text: &str, fits: fn(char) -> bool) -> (&str, &str) {
+    let (start, rest) = text.split_at(text.find(|c| !fits(c)).unwrap_or(text.len()));
+    (start, rest.trim_start())
 }
 
 /// Reverses [`parse_time`], with the largest unit that leaves a whole number.

@@ -20,6 +20,7 @@ mod doctor_queues;
 mod failures;
 mod first_contact;
 mod guessed_tables;
+mod inputs;
 mod job;
 mod library_pauses;
 mod library_scene;

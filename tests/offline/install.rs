@@ -166,7 +166,7 @@ fn there_is_a_page_for_each_command_with_all_its_options() {
         let text = shown(&page);
         let is_options = |section: &&str| section.lines().next().is_some_and(|l| l.contains("OPTIONS"));
         let options: String = text.split("\n.SH ").filter(is_options).collect();
-        for arg in command.get_arguments() {
+        for arg in command.get_arguments().filter(|arg| !arg.is_hide_set()) {
             let what = match (arg.get_long(), arg.get_value_names()) {
                 (Some(long), _) => format!("--{long}"),
                 (None, Some(values)) => values.join(" "),

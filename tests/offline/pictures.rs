@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use pgwake::cli::screenshot::{Picture, parse_size};
+use pgwake::cli::screenshot::{Picture, listed_pictures, parse_size};
 use pgwake::recording;
 use pgwake::text::parse_time;
-use pgwake::tui::Themes;
 use serde::Deserialize;
 
 /// Maximum size of a recording in the repository, in bytes.
@@ -25,17 +24,12 @@ fn names(folder: &Path, extension: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// A picture in `pictures.toml`.
+/// What an animation needs of an entry in `pictures.toml`.
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct Entry {
     name: String,
     recording: String,
-    #[serde(default)]
-    keys: String,
     size: Option<String>,
-    theme: Option<String>,
-    at: Option<String>,
     /// If there are frames, the picture is animated.
     #[serde(default)]
     frames: Vec<Frame>,
@@ -60,28 +54,10 @@ struct List {
 fn draw_pictures() -> Vec<(String, String)> {
     let recordings = folder("tests/recordings");
     let list = fs::read_to_string(recordings.join("pictures.toml")).unwrap();
-    let themes = Themes::built_in();
-    let mut out = Vec::new();
-    for entry in toml::from_str::<List>(&list).unwrap().picture {
+    let mut out = listed_pictures(&recordings).unwrap();
+    for entry in toml::from_str::<List>(&list).unwrap().picture.iter().filter(|e| !e.frames.is_empty()) {
         let recording = fs::read(recordings.join(&entry.recording).with_extension("jsonl")).unwrap();
-        if !entry.frames.is_empty() {
-            out.push((format!("{}.svg", entry.name), moving(&entry, &recording)));
-            continue;
-        }
-        let names: Vec<&str> = match entry.theme.as_deref() {
-            Some("*") => themes.names().collect(),
-            name => vec![name.unwrap_or("dark")],
-        };
-        for theme in names {
-            let picture = Picture {
-                keys: entry.keys.clone(),
-                size: parse_size(entry.size.as_deref().unwrap_or("120x36")).unwrap(),
-                theme: theme.to_owned(),
-                at: entry.at.as_deref().map(|at| parse_time(at).unwrap()),
-            };
-            let svg = picture.draw(recording::read(recording.as_slice()).unwrap()).unwrap();
-            out.push((format!("{}.svg", entry.name.replace('*', theme)), svg));
-        }
+        out.push((format!("{}.svg", entry.name), moving(entry, &recording)));
     }
     out
 }

@@ -152,7 +152,7 @@ fn times_need_a_sane_number_and_unit() {
     assert_eq!(parse_time("2m"), Ok(Duration::from_secs(120)));
     assert_eq!(parse_time("30"), Ok(Duration::from_secs(30)));
     assert_eq!(parse_time("7d"), Ok(Duration::from_secs(604_800)));
-    for bad in ["8d", "", "x", "5 days", "0s", "-1s", "1e9h", "NaN", "1..2s"] {
+    for bad in ["8d", "", "x", "5 moons", "1h30", "1M", "1 2", "0s", "-1s", "1e9h", "NaN", "1..2s"] {
         assert!(parse_time(bad).is_err(), "{bad}");
     }
 }
@@ -176,7 +176,7 @@ fn jobs_can_be_kept_for_a_time_or_forever_or_not_at_all() {
         assert_eq!(parse_keep(text), Ok(keep));
         assert_eq!(keep_text(keep), text);
     }
-    for bad in ["off", "never", "", "-1", "7", "0s", "500ms", "3651d", "7 d", "inf", "NaN"] {
+    for bad in ["off", "never", "", "-1", "7", "0s", "500ms", "3651d", "inf", "NaN"] {
         assert!(parse_keep(bad).is_err(), "{bad}");
     }
 }
@@ -195,5 +195,23 @@ fn literals_and_comments_are_hidden_and_names_are_not() {
     ] {
         assert_eq!(without_literals(sql), shown);
         assert_eq!(without_literals(shown), shown, "twice");
+    }
+}
+
+#[test]
+fn times_are_read_as_people_and_pgwake_write_them() {
+    let cases = [
+        ("1h30m", 5400),
+        ("1h 30m", 5400),
+        ("5 min", 300),
+        ("2 days", 172_800),
+        ("1w", 604_800),
+        ("1H", 3600),
+    ];
+    for (text, seconds) in cases {
+        assert_eq!(parse_time(text), Ok(Duration::from_secs(seconds)), "{text}");
+    }
+    for seconds in [12, 100, 7980, 273_600] {
+        assert_eq!(parse_time(&age(seconds as f64)), Ok(Duration::from_secs(seconds)));
     }
 }

@@ -1,4 +1,4 @@
-//! The embedding example of bec89912 still compiles, and runs a job.
+//! The embedding examples of earlier commits still compile, and run a job.
 
 use std::process::{Child, Command, ExitCode};
 
@@ -9,13 +9,20 @@ use crate::support::{DEADLINE, wait_until};
 
 const HELPER: &str = "PGWAKE_TEST_HELPER";
 
-struct OldExample;
+/// The example of the commit with this schema version.
+struct OldExample<const VERSION: u8>;
+
+/// The schema version of the commit whose example is in this module.
+#[allow(dead_code, reason = "rustc misses a use in the type of an impl")]
+const fn version(module: &str) -> u8 {
+    if matches!(module.as_bytes(), [.., b'v', b'6']) { 6 } else { 14 }
+}
 
 /// The example's `main` is private, and its file must stay as it is. It calls `eprintln!` once, so this macro can
 /// add a function there that calls `main`.
 macro_rules! eprintln {
     ($($text:tt)*) => {{
-        impl super::OldExample {
+        impl super::OldExample<{ super::version(module_path!()) }> {
             pub fn run() -> ExitCode {
                 self::main()
             }
@@ -27,13 +34,20 @@ macro_rules! eprintln {
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]
 #[path = "stored/bec89912/embed.rs"]
-mod old_example;
+mod example_v14;
+
+#[allow(non_local_definitions, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/b877bf0/embed.rs"]
+mod example_v6;
 
 #[test]
 #[ignore = "a helper that another test runs in a process of its own"]
 fn old_example_runs_until_ctrl_c() {
-    if std::env::var_os(HELPER).is_some() {
-        assert_eq!(OldExample::run(), ExitCode::SUCCESS);
+    match std::env::var(HELPER).as_deref() {
+        Ok("6") => assert_eq!(OldExample::<6>::run(), ExitCode::SUCCESS),
+        Ok("14") => assert_eq!(OldExample::<14>::run(), ExitCode::SUCCESS),
+        _ => {}
     }
 }
 
@@ -48,7 +62,12 @@ impl Drop for Running {
 }
 
 #[tokio::test]
-async fn the_old_example_runs_a_job_and_stops_gracefully() {
+async fn the_old_examples_run_a_job_and_stop_gracefully() {
+    run_example("6").await;
+    run_example("14").await;
+}
+
+async fn run_example(version: &str) {
     let db = migrated().await;
     let client = db.connect().await;
     client.batch_execute(r#"select pgwake.enqueue('greet', '{"name": "Ada"}')"#).await.unwrap();
@@ -57,7 +76,7 @@ async fn the_old_example_runs_a_job_and_stops_gracefully() {
     let child = Command::new(std::env::current_exe().unwrap())
         .args([db.conninfo(), "old_example_runs_until_ctrl_c", "--ignored", "--nocapture"])
         .env_clear()
-        .env(HELPER, "1")
+        .env(HELPER, version)
         .stdout(output.reopen().unwrap())
         .spawn();
     let mut example = Running(child.unwrap());

@@ -14,6 +14,7 @@ mod files;
 mod json;
 mod list;
 mod names;
+mod old_names;
 mod recordings;
 mod schema;
 mod settings;

@@ -26,7 +26,8 @@ async fn check_reports_ok_then_late_jobs_then_no_worker() {
     assert!(calm.out.contains("'jobs queue_usage'=0%;10;30;0;100"), "{}", calm.out);
     assert_eq!(
         calm.out.matches("'jobs ").count(),
-        pgwake::diagnosis::figures::FIGURES.len(),
+        // Three figures also have an earlier name, and `unattended` has only that.
+        pgwake::diagnosis::figures::FIGURES.len() + 4,
         "{}",
         calm.out
     );

@@ -88,6 +88,9 @@ pub struct Connect {
     /// Configuration file [default: $XDG_CONFIG_HOME/pgwake/config.toml].
     #[arg(long, global = true, value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// Whether `dbname` came from `DATABASE_URL`.
+    #[arg(skip)]
+    pub uses_database_url: bool,
 }
 
 #[derive(Debug, Subcommand)]

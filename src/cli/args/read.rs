@@ -12,6 +12,24 @@ use crate::text::{holds_secret, without_secrets};
 /// Arguments in which a password is fine: connection strings, the payload and key of a job, and the worker's command.
 const MAY_HOLD_SECRET: [&str; 6] = ["conninfo", "dbname", "listen", "payload", "key", "command"];
 
+/// Commands that change nothing, so that `--read-only` in front of them holds.
+const ONLY_READ: [&str; 14] = [
+    "status",
+    "check",
+    "metrics",
+    "doctor",
+    "leases",
+    "failures",
+    "profile",
+    "config",
+    "runbook",
+    "replay",
+    "tour",
+    "screenshot",
+    "completions",
+    "man",
+];
+
 const MISPLACED: &str =
     "an argument that isn't a connection string contains a password; give the connection string with -d";
 
@@ -36,6 +54,21 @@ impl Cli {
         }
         Self::from_arg_matches(&matches)
     }
+
+    /// Whether the command is `check`, in a command line that may have mistakes.
+    pub(in crate::cli) fn is_check(args: &[OsString]) -> bool {
+        let program = Self::command();
+        let takes_value = |word: &OsString| {
+            let is_it = |arg: &Arg| {
+                arg.get_long().is_some_and(|long| *word == *format!("--{long}"))
+                    || arg.get_short().is_some_and(|short| *word == *format!("-{short}"))
+            };
+            program.get_arguments().any(|arg| arg.get_action().takes_values() && is_it(arg))
+        };
+        let is_command =
+            |pair: &&[OsString]| !takes_value(&pair[0]) && program.find_subcommand(&pair[1]).is_some();
+        args.windows(2).find(is_command).is_some_and(|pair| pair[1] == "check")
+    }
 }
 
 /// Finds a dashboard argument in front of a subcommand. clap accepts the argument, but the subcommand would ignore it
@@ -43,7 +76,9 @@ impl Cli {
 fn find_ignored(command: &Command, matches: &ArgMatches) -> Option<clap::Error> {
     let (name, inner) = matches.subcommand()?;
     let is_given = |arg: &&Arg| {
+        let is_harmless = arg.get_id() == "read_only" && ONLY_READ.contains(&name);
         !arg.is_global_set()
+            && !is_harmless
             && matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
     };
     let Some(arg) = command.get_arguments().find(is_given) else {

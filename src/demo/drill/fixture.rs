@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::worker::{DrillHandler, HandlerLog, RunningWorker, Worker, WorkerArgs};
 use super::{DemoError, Drill, DrillOptions, Report};
-use crate::demo::shared_server::SharedServer;
+use crate::demo::shared_server::{SharedServer, install_queues};
 use crate::postgres::{Conninfo, Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, NewJob, Queue, Tally};
@@ -33,7 +33,8 @@ pub(super) fn settings() -> config::WorkerSettings {
 
 pub(super) struct Fixture<'a> {
     pub worker: &'a dyn Worker,
-    pub server: SharedServer,
+    /// `None` on a server that somebody has named.
+    server: Option<SharedServer>,
     pub conninfo: Conninfo,
     pub session: Session,
     pub queue: Queue,
@@ -42,20 +43,24 @@ pub(super) struct Fixture<'a> {
 }
 
 impl<'a> Fixture<'a> {
-    /// Creates the drill's queue in a database of its own.
+    /// Creates the drill's queue in a new database.
     pub(super) async fn new(
-        server: SharedServer,
+        server: Option<SharedServer>,
+        conninfo: Conninfo,
         drill: &Drill,
         options: &DrillOptions<'a>,
     ) -> Result<Self, DemoError> {
         let profile = Profile::find(drill.queue)?;
-        let database = format!("drill_{}", drill.name.replace('-', "_"));
-        let (conninfo, session) = server.create_queues(&database, from_ref(&profile)).await?;
+        let session = install_queues(&conninfo, from_ref(&profile)).await?;
         queue::create_effects(&session).await?;
         let queue = Queue::open(&session, profile).await?;
         let log = HandlerLog::new(conninfo.clone());
         let (worker, patience) = (options.worker, options.patience);
         Ok(Self { worker, server, conninfo, session, queue, log, patience })
+    }
+
+    pub(super) fn server(&self) -> Result<&SharedServer, DemoError> {
+        self.server.as_ref().ok_or(DemoError::NotOurs)
     }
 
     /// Time that a scan and its claim may take on a busy machine.

@@ -6,6 +6,7 @@ mod drills;
 mod failover;
 mod fixture;
 mod leases;
+mod named_server;
 mod process;
 mod server;
 mod wakeups;
@@ -20,6 +21,7 @@ use super::{DemoError, Options};
 use crate::text::{clean, did_you_mean};
 pub use drills::{ALL, Drill};
 use fixture::Fixture;
+pub(crate) use named_server::run_on;
 pub use worker::{DrillHandler, PgwakeWorker, RunningWorker, Worker, WorkerArgs};
 
 #[derive(Clone, Debug, Default, Serialize)]
@@ -36,9 +38,15 @@ pub struct Report {
     pub recoveries_s: Vec<f64>,
     /// Duration of the drill in seconds, excluding server startup.
     pub took_s: f64,
+    /// Why the drill was left out.
+    pub not_run: Option<&'static str>,
 }
 
 impl Report {
+    fn of(drill: &Drill) -> Self {
+        Self { name: drill.name, breaks: drill.breaks, promise: drill.promise, ..Self::default() }
+    }
+
     pub fn held(&self) -> bool {
         self.broken.is_empty()
     }
@@ -103,7 +111,11 @@ pub async fn run(
     let mut reports = Vec::new();
     for drill in drills {
         // boxed, as the future is too large for the stack of a debug build
-        let run = Box::pin(run_in(drill, server.clone(), options));
+        let run = Box::pin(async {
+            let conninfo =
+                server.create_database(&format!("drill_{}", drill.name.replace('-', "_"))).await?;
+            run_in(drill, Fixture::new(Some(server.clone()), conninfo, drill, options).await?).await
+        });
         let report = run.await.map_err(|error| DemoError::Drill(drill.name, Box::new(error)))?;
         each(&report);
         reports.push(report);
@@ -111,12 +123,7 @@ pub async fn run(
     Ok(reports)
 }
 
-async fn run_in(
-    drill: &'static Drill,
-    server: SharedServer,
-    options: &DrillOptions<'_>,
-) -> Result<Report, DemoError> {
-    let mut fixture = Fixture::new(server, drill, options).await?;
+async fn run_in(drill: &'static Drill, mut fixture: Fixture<'_>) -> Result<Report, DemoError> {
     let began = Instant::now();
     let report = (drill.run)(&mut fixture).await?;
     let took_s = began.elapsed().as_secs_f64();

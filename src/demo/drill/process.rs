@@ -21,14 +21,14 @@ impl Process {
         let program = fixture.worker.program();
         let (first, more) =
             program.split_first().ok_or_else(|| io::Error::other("the path of this program is unknown"))?;
-        let address = fixture.server.ask(|server| server.conninfo(&fixture.conninfo.dbname))?;
         let mut command = Command::new(first);
         for (name, _) in std::env::vars_os().filter(|(n, _)| n.as_encoded_bytes().starts_with(b"PG")) {
             command.env_remove(name);
         }
         command
             .args(more)
-            .args(["work", &address, "--handler", "simulate", "--profile", fixture.queue.name()])
+            .envs(fixture.conninfo.as_variables())
+            .args(["work", "--handler", "simulate", "--profile", fixture.queue.name()])
             .args(["--batch", "10", "--concurrency", "10"])
             .args(args)
             // Ignore the user's configuration file.

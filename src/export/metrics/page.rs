@@ -9,6 +9,13 @@ use super::{Exporter, QueueData};
 use crate::diagnosis::{Phase, is_server_wide};
 use crate::model::{Backlog, COMMIT, Quality, Reading, Sample, ScanReason, VERSION};
 
+/// Metrics that are also exported under an earlier name, for alert rules that use it.
+const OLD_NAMES: [(&str, &str); 3] = [
+    ("pgwake_oldest_ready_job_age_seconds", "pgwake_oldest_ready_seconds"),
+    ("pgwake_claim_success_rate", "pgwake_claim_success_ratio"),
+    ("pgwake_reconnect_recovery_seconds", "pgwake_recovery_p95_seconds"),
+];
+
 /// The lines of each family, in the text format of Prometheus.
 #[derive(Default)]
 struct Page(BTreeMap<&'static str, String>);
@@ -22,8 +29,9 @@ impl Page {
             return;
         };
         let escaped = |v: &str| v.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
-        let pairs =
-            family.labels.iter().zip(labels).map(|(label, v)| format!("{label}=\"{}\"", escaped(v)));
+        let pairs = || family.labels.iter().copied().zip(labels);
+        let old_label = pairs().filter(|(label, _)| *label == "queue").map(|(_, queue)| ("ledger", queue));
+        let pairs = pairs().chain(old_label).map(|(label, v)| format!("{label}=\"{}\"", escaped(v)));
         let pairs = pairs.collect::<Vec<_>>().join(",");
         let labels = if pairs.is_empty() { pairs } else { format!("{{{pairs}}}") };
         let _ = writeln!(self.0.entry(family.name).or_default(), "{name}{labels} {value}");
@@ -58,7 +66,14 @@ impl Page {
             let lines = self.0.get(f.name)?;
             Some(format!("# HELP {0} {1}\n# TYPE {0} {2}\n{lines}", f.name, f.help, f.kind()))
         });
-        filled.collect()
+        let old = OLD_NAMES.iter().filter_map(|(name, old)| {
+            let lines = self.0.get(name)?.lines().map(|line| line.replacen(name, old, 1) + "\n");
+            Some(format!(
+                "# HELP {old} The same as {name}.\n# TYPE {old} gauge\n{}",
+                lines.collect::<String>()
+            ))
+        });
+        filled.chain(old).collect()
     }
 }
 

@@ -66,6 +66,9 @@ pub struct Library {
     /// A query that returns one channel name per row, the main channel first. For libraries that compute channel names
     /// or use one channel per queue.
     pub channels_sql: Option<String>,
+    /// Accepted for earlier profiles, and without effect.
+    #[serde(skip_serializing)]
+    pub(in crate::queue) payload_sent_at: Option<String>,
     /// Named pieces of SQL, which any string may use as `{name}`. A piece may use placeholders, but no other piece.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub sql: BTreeMap<String, String>,

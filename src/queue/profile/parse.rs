@@ -51,8 +51,11 @@ impl Profile {
         }
         let path = Path::new(name_or_file);
         let known: Vec<&str> = BUILTIN.iter().map(|(n, _)| *n).collect();
-        match std::fs::read_to_string(path) {
+        match crate::config::read_text(path) {
             Ok(text) => Self::parse(&text, name_or_file),
+            Err(e) if path.exists() => {
+                Err(ProfileError { origin: clean(name_or_file), problem: e.to_string() })
+            }
             Err(e) => Err(ProfileError {
                 origin: clean(name_or_file),
                 problem: format!(

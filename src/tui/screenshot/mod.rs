@@ -259,6 +259,7 @@ fn escape(text: &str) -> String {
             '>' => out.push_str("&gt;"),
             // not allowed in XML, and invisible
             c if c.is_control() => {}
+            '\u{FFFE}' | '\u{FFFF}' => out.push(char::REPLACEMENT_CHARACTER),
             c => out.push(c),
         }
     }

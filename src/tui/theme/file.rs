@@ -19,6 +19,8 @@ pub(super) struct File {
     pub(super) palette: BTreeMap<String, String>,
     #[serde(default)]
     pub(super) roles: BTreeMap<Role, Looks>,
+    #[serde(skip)]
+    text: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -35,7 +37,7 @@ pub(super) struct Looks {
 impl File {
     /// Unknown roles and keys are errors.
     pub(super) fn read(text: &str) -> Result<Self, ThemeError> {
-        toml::from_str(text).map_err(|e| {
+        toml::from_str(text).map(|file| Self { text: text.to_owned(), ..file }).map_err(|e| {
             let line = e.span().map(|span| text[..span.start.min(text.len())].matches('\n').count() + 1);
             let place = line.map_or_else(String::new, |line| format!("line {line}: "));
             ThemeError::Bad { name: "?".to_owned(), text: format!("{place}{}", clean(e.message())) }
@@ -44,6 +46,14 @@ impl File {
 
     pub(super) fn bad(&self, text: impl Into<String>) -> ThemeError {
         ThemeError::Bad { name: clean(&self.name), text: clean(&text.into()) }
+    }
+
+    /// An error about a value, with its line.
+    pub(super) fn bad_word(&self, word: &str, problem: &str) -> ThemeError {
+        let quoted = [format!("\"{word}\""), format!("'{word}'")];
+        let line = self.text.lines().position(|line| quoted.iter().any(|value| line.contains(value)));
+        let place = line.map_or_else(String::new, |line| format!("line {}: ", line + 1));
+        self.bad(format!("{place}{word:?} {problem}"))
     }
 
     /// Fills in everything that this theme inherits. `find(wanted, by)` looks up `wanted`, the parent of theme `by`.

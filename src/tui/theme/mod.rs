@@ -25,6 +25,19 @@ pub enum ThemeError {
     Bad { name: String, text: String },
 }
 
+impl ThemeError {
+    /// A theme may be missing only because its file has a mistake. `errors` are those of all files.
+    pub(crate) fn because_of(self, errors: &[String]) -> Self {
+        match self {
+            Self::NoSuch { name, .. } if !errors.is_empty() => {
+                let text = format!("it isn't among those that could be read; {}", errors.join("; "));
+                Self::Bad { name, text: crate::text::clean(&text) }
+            }
+            other => other,
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub struct Theme {
     name: String,
@@ -45,8 +58,9 @@ impl Theme {
     fn from_file(file: &File) -> Result<Self, ThemeError> {
         let colour = |word: &String| {
             let word = file.palette.get(word).unwrap_or(word);
-            word.parse::<Color>()
-                .map_err(|_| file.bad(format!("{word:?} is neither a colour nor a name in the palette")))
+            word.parse::<Color>().map_err(|_| {
+                file.bad_word(word, "is neither a colour such as #00FF00 nor a name in the palette")
+            })
         };
         let mut styles = [Style::new(); Role::ALL.len()];
         for role in Role::ALL {

@@ -1,0 +1,22 @@
+//! Reads the text that people save: configuration, profiles, themes, and lists of ids.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use crate::text::decode;
+
+/// The largest built-in profile has less than 20 KiB.
+const MAX_MIB: u64 = 4;
+
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
+    read_all_text(File::open(path)?)
+}
+
+pub(crate) fn read_all_text(input: impl Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    if input.take((MAX_MIB << 20) + 1).read_to_end(&mut bytes)? as u64 > MAX_MIB << 20 {
+        return Err(io::Error::other(format!("it's larger than the limit of {MAX_MIB} MiB")));
+    }
+    decode(&bytes).map_err(io::Error::other)
+}
