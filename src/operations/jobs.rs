@@ -6,7 +6,7 @@ use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, 
 use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, Queue, QueueError};
-use crate::text::{age, ago, attempts, clean, clean_block, count, counted, job_name};
+use crate::text::{age, ago, attempts, clean, clean_block, count, counted, did_you_mean, job_name};
 
 const MAX_JOBS: i64 = 100_000;
 
@@ -228,7 +228,8 @@ async fn preview_matching(
     }
     if jobs.is_empty() {
         let others = left_out.as_ref().map_or_else(String::new, |others| format!("; {others}"));
-        preview.refusal = Some(format!("{}: nothing to {}{others}", preview.target, action.word()));
+        let near = nearest_type(session, queue, action, only).await.unwrap_or_default();
+        preview.refusal = Some(format!("{}: nothing to {}{others}{near}", preview.target, action.word()));
     } else if more {
         preview.warnings.push(format!(
             "Only the first {} were searched. To reach the others, repeat this or choose a type.",
@@ -246,6 +247,19 @@ async fn preview_matching(
     preview.left_out = left_out;
     preview.jobs = jobs;
     Ok(())
+}
+
+/// Suggests a similar type, if none of the jobs that the action is for has the chosen one.
+async fn nearest_type(
+    session: &Session,
+    queue: &Queue,
+    action: JobAction,
+    only: &JobMatch,
+) -> Option<String> {
+    let wanted = only.job_type.as_ref().map(|_| &only.type_title)?;
+    let found = queue.by_type(session, *action.states().first()?, MAX_JOBS).await.ok()?;
+    let names = found.types.iter().map(|of_type| of_type.job_type.as_str());
+    names.clone().all(|name| name != wanted).then(|| did_you_mean(wanted, names))
 }
 
 fn describe_match(only: &JobMatch) -> String {

@@ -86,6 +86,9 @@ async fn a_typo_gets_the_nearest_names_and_no_sql_error() {
         let ran = own.run(args);
         assert!(ran.code == 1 && ran.err.contains(expected) && !ran.err.contains("migrate"), "{ran:?}");
     }
+    own.execute("update pgwake.jobs set status = 'failed', finished_at = now()").await;
+    let retry = own.ok(&["job", "retry", "--queue", "jobs", "--type", "invioce", "--dry-run"]);
+    assert!(retry.contains("nothing to retry; did you mean invoice?"), "{retry}");
     assert_eq!(own.run(&["profile", "check", "--bogus"]).code, 2);
     assert_eq!(run(&["-d", "profile", "check", "--bogus"], &[], "").code, 3);
 }
