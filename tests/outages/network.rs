@@ -148,8 +148,10 @@ async fn ages_follow_the_server_clock_when_the_local_clock_jumps() {
         };
         wait_until("work goes on", DEADLINE, done).await;
         let text = stage.screen.wait("all is well", is_well);
+        // The folder of the socket has a random name.
+        let after_address = head(&text).split_once("/sock]").unwrap().1.to_owned();
         for word in ["-1", "-2", "2h", "119m", "120m"] {
-            assert!(!head(&text).contains(word), "{offset}: {word} in\n{text}");
+            assert!(!after_address.contains(word), "{offset}: {word} in\n{text}");
         }
     }
     // The clock jumps must not leave extra sessions behind.
