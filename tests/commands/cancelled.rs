@@ -118,7 +118,11 @@ async fn cancelled_and_blocked_jobs_are_counted_and_explained_apart() {
         .map(|key| status["queues"][0][key]["value"].as_u64());
     assert_eq!(counts, [1, 2, 1, 0].map(Some));
     tasks.expect("status", 0, &["cancelled     2", "blocked       1"]);
-    tasks.expect("metrics --once", 0, &[r#"state="cancelled"} 2"#, r#"state="failed"} 1"#]);
+    let page = tasks.expect("metrics --once", 0, &[]);
+    for (state, jobs) in [("cancelled", "} 2"), ("failed", "} 1")] {
+        let mut counts = page.lines().filter(|line| line.starts_with("pgwake_jobs{"));
+        assert!(counts.any(|line| line.contains(state) && line.ends_with(jobs)), "{state}: {page}");
+    }
     tasks.expect("job failures", 0, &["1 failed job, not counting 2 cancelled jobs"]);
     tasks.expect("job 2", 0, &["job 2 of type mail, cancelled", "it was cancelled"]);
     let blocked = tasks.expect("job 4", 0, &["job 4 of type mail, blocked", "it waits for task 3"]);
