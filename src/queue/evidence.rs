@@ -87,7 +87,10 @@ impl Queue {
             "select array(select a.attname::text from pg_attribute a where a.attrelid = to_regclass($1)
                      and a.attname = any ($2) and a.atttypid = 'timestamp'::regtype order by a.attnum),
                    current_setting('TimeZone')";
-        let names = self.profile().column_names();
+        let mut names = self.profile().column_names();
+        names.extend(
+            self.profile().layout.iter().flat_map(|layout| layout.roles()).map(|(_, name)| name.to_owned()),
+        );
         let relation = self.profile().relation();
         let rows = session.query(sql, &[(&relation, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await?;
         let Some(row) = rows.first() else { return Ok((Vec::new(), String::new())) };
