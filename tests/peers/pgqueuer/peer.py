@@ -50,7 +50,9 @@ async def worker(connection):
 async def worker_until(probe):
     connection = await asyncpg.connect(URL)
     pgq = await worker(connection)
-    running = asyncio.create_task(pgq.run(batch_size=2))
+    # On a busy machine, the default of 30 s would let it take over the jobs of the killed worker.
+    patience = datetime.timedelta(hours=1)
+    running = asyncio.create_task(pgq.run(batch_size=2, heartbeat_timeout=patience))
     try:
         return await until("the jobs have ended", probe)
     finally:
