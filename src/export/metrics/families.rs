@@ -129,7 +129,8 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_worker_reconnects_total", QUEUE,
         "Reconnects that workers reported since this exporter started. Missing until a worker that counts them reports."),
     metric("pgwake_seen_reconnects_total", QUEUE,
-        "Listening sessions of other workers that ended and were replaced, since this exporter started. Missing if none is known to listen.")
+        "Listening sessions of other workers that ended and were replaced, since this exporter started. \
+        Missing if none is known to listen.")
         .with_value(|s| s.clients.seen_reconnects.current().map(|n| *n as f64)),
     metric("pgwake_table_locks", QUEUE, "Sessions that hold or wait for a lock on the table that blocks claims or reads, up to 20.").with_value(|s| s.evidence.table_locks.current().map(|l| l.len() as f64)),
     metric("pgwake_due_rows_locked", QUEUE, "Due rows that other sessions have locked, in a small sample. Only measured while due jobs keep waiting.").with_value(|s| s.evidence.locked_rows.current().map(|l| l.locked() as f64)),
