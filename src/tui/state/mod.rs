@@ -12,6 +12,7 @@ pub mod command_palette;
 pub mod dialog;
 mod embedded_worker;
 pub mod events;
+mod guide;
 pub mod history;
 mod incoming;
 mod jobs;

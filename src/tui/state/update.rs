@@ -4,6 +4,7 @@ use super::actions::{change_interval, copy_selected};
 use super::command_palette::Palette;
 use super::dialog::Dialog;
 use super::embedded_worker::{on_handler, toggle_worker};
+use super::guide::{close_guide, follow_fault, on_guide};
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lists::{List, arrange};
@@ -17,10 +18,9 @@ use super::tables::{explain_table, on_table_event};
 use super::time::step_in_time;
 use super::{App, JobsView, Msg, QueueState, Screen, start_operation};
 use crate::config::keys::{Action, Key};
-use crate::diagnosis::{Level, Phase};
+use crate::diagnosis::Phase;
 use crate::model::{
-    ActionEvent, Embedded, Ending, Event, Fault, Guide, Intent, JobAction, Link, Now, Operation,
-    TableIntent,
+    ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
@@ -361,40 +361,6 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::SlowMotion => toggle_slow_motion(app, now),
     }
     None
-}
-
-fn follow_fault(app: &mut App, now: Now) {
-    let is_well = app.diagnosis(now).level == Level::Ok;
-    if let Some((guide, since)) = &mut app.world.guide {
-        guide.follow_fault(is_well, now.mono.saturating_sub(*since).as_secs_f64());
-    }
-}
-
-fn on_guide(app: &mut App, guide: Guide, now: Now) {
-    match &mut app.world.guide {
-        // choosing an active fault again turns it off, so only the advice changes
-        Some((old, _)) if old.lesson.is_none() && old.title == guide.title && !old.is_over() => {
-            old.advice = guide.advice
-        }
-        Some((old, _)) if old.is_running() && old.lesson == guide.lesson => *old = guide,
-        old => {
-            if guide.lesson.is_some() {
-                (app.screen, app.slow, app.frozen) = (Screen::WakeUps, None, None);
-            }
-            *old = Some((guide, now.mono));
-        }
-    }
-}
-
-/// Closes the panel that explains a lesson or fault. Closing a lesson resumes the producers.
-fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
-    let (guide, _) = app.world.guide.as_ref()?;
-    if guide.is_running() {
-        notice(app, "the lesson is still running", now);
-        return None;
-    }
-    let (guide, _) = app.world.guide.take()?;
-    guide.lesson.map(|_| Intent::Lesson(None))
 }
 
 /// The alert to select initially: the first firing alert, or else the first pending alert.
