@@ -6,9 +6,9 @@ use serde_json::json;
 use super::settings::same_queue;
 use super::{Connect, Outcome, print, sampler_setup};
 use crate::diagnosis::why_job_waits::describe_cause;
-use crate::model::Backlog;
+use crate::model::{Backlog, Cause};
 use crate::sampler::SlowSampler;
-use crate::text::{count, counted};
+use crate::text::{count, counted, quote_shell};
 
 #[derive(Debug, Args)]
 pub struct FailuresArgs {
@@ -30,7 +30,8 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
             .map(|b| {
                 let (read, why) = (b.causes.value(), b.causes.trouble().map(ToString::to_string));
                 let (seen, more) = read.map_or((None, None), |c| (Some(c.seen), Some(c.more)));
-                json!({ "queue": b.queue, "read": seen, "is_sample": more, "causes": read.map(|c| &c.causes), "reason": why,
+                let causes = read.map(|c| c.causes.iter().map(as_json).collect::<Vec<_>>());
+                json!({ "queue": b.queue, "read": seen, "is_sample": more, "causes": causes, "reason": why,
                         "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
             })
             .collect();
@@ -39,6 +40,12 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
     backlogs
         .iter()
         .try_for_each(|backlog| print(&as_text(backlog, &same_queue(connect, &settings, &backlog.queue))))
+}
+
+fn as_json(cause: &Cause) -> serde_json::Value {
+    let mut json = json!(cause);
+    json["example"] = json!(cause.example);
+    json
 }
 
 /// `options` are appended to the suggested retry command, so that it targets this queue.
@@ -65,7 +72,13 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
     for cause in &found.causes {
         let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
         let about = describe_cause(cause, backlog.taken_at, clock);
-        text += &format!("  {}: {}, {about}\n", cause.cause, counted(cause.all_jobs(), "job"));
+        let name = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
+        text += &format!("  {name}: {}, {about}\n", counted(cause.all_jobs(), "job"));
+    }
+    if let Some(id) =
+        found.causes.iter().find_map(|cause| cause.example.as_ref().and(cause.example_id.as_ref()))
+    {
+        text += &format!("to see the first error in full: pgwake job {}{options}\n", quote_shell(id));
     }
     text + &format!("to retry one carefully: pgwake job retry --careful --cause TEXT{options}\n")
 }

@@ -30,7 +30,7 @@ pub struct JobArgs {
 pub enum JobCommand {
     /// List the leases.
     Leases(leases::LeasesArgs),
-    /// Group failed jobs by cause: their errors, without ids and numbers.
+    /// Group failed jobs by cause: the exception and its message, without ids.
     Failures(failures::FailuresArgs),
     /// Release leases, so that other workers can claim the jobs.
     Release(operation::OperationArgs),
@@ -150,7 +150,7 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
         "waits_for": job.waits_for,
         "attempts": job.row.attempts,
         "max_attempts": job.row.max_attempts,
-        "worker": job.row.holder,
+        "worker": job.ran_by(),
         "created": job.created,
         "due": job.run_at,
         "started": job.started,
@@ -159,6 +159,10 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
         "ran_s": job.ran().map(|time| time.as_seconds_f64()),
         "lease_expires": job.expires,
         "error": job.error,
+        "error_headline": job.last_error(),
+        "attempt_log": job.log.value().map(|log| &log.attempts),
+        "attempt_log_is_cut": job.log.value().map(|log| log.more),
+        "attempt_log_reason": job.log.trouble().filter(|_| !job.log.is_unread()).map(ToString::to_string),
         "payload": job.payload.text,
         "releases": detail.releases.value(),
     })

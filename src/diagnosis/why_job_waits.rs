@@ -92,8 +92,7 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>) -> Why {
     match job.row.state {
         Some(JobState::Done) => because("done", "it's done"),
         Some(JobState::Failed) => {
-            let error =
-                job.error.as_deref().map_or("no error was recorded", |e| e.lines().next().unwrap_or(e));
+            let error = job.last_error().unwrap_or("no error was recorded");
             because("failed", format!("it has failed: {error}")).helps(JobAction::Retry)
         }
         Some(JobState::Cancelled) => {
@@ -312,8 +311,9 @@ pub fn history(
     let waits = matches!(row.state, Some(JobState::Ready | JobState::Scheduled));
     let due = waits.then(|| row.due.map_or_else(|| "unknown, or infinite".to_owned(), when));
     let lease = |at| format!(", lease until {}", when(at));
-    let worker =
-        row.holder.as_ref().map(|name| name.clone() + &job.expires.map_or_else(String::new, lease));
+    let worker = job.ran_by().map(|name| name.clone() + &job.expires.map_or_else(String::new, lease));
+    let has_ended = matches!(row.state, Some(JobState::Failed | JobState::Done));
+    let worker = worker.or_else(|| has_ended.then(|| "not recorded".to_owned()));
     let started = job.started.map(|at| {
         let waited = job.waited().map(|time| format!(", waited {}", age(time.as_seconds_f64())));
         when(at) + &waited.unwrap_or_default()
@@ -332,12 +332,34 @@ pub fn history(
         ("key", job.key.clone()),
     ];
     let mut out: Vec<_> = known.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    out.extend(past_attempts(job, when));
     out.extend(detail.releases.value().into_iter().flatten().map(|past| {
         let was = if past.was_expired { "expired" } else { "still valid" };
         let (at, operator, holder) = (when(past.at), &past.operator, &past.holder);
         ("released", format!("{at}, by {operator}, while the lease of {holder} was {was}"))
     }));
     out
+}
+
+/// One line for each attempt on record, such as `2 failed, 13:02:11, 4m ago, on web-1: no such mailbox`.
+fn past_attempts(job: &JobFacts, when: impl Fn(DateTime<Utc>) -> String) -> Vec<(&'static str, String)> {
+    let Some(log) = job.log.value() else {
+        let why = job.log.trouble().filter(|_| !job.log.is_unread());
+        return why
+            .map(|why| ("attempt", format!("earlier ones can't be read: {why}")))
+            .into_iter()
+            .collect();
+    };
+    let lines = log.attempts.iter().map(|past| {
+        let number = past.attempt.map_or_else(|| "?".to_owned(), |number| number.to_string());
+        let outcome = past.outcome.as_ref().map(|outcome| format!(" {outcome}"));
+        let at = past.at.map(|at| format!(", {}", when(at)));
+        let worker = past.worker.as_ref().map(|worker| format!(", on {worker}"));
+        let error = past.error.as_ref().map(|error| format!(": {error}"));
+        [Some(number), outcome, at, worker, error].into_iter().flatten().collect()
+    });
+    let older = log.more.then(|| format!("only the last {} are shown", log.attempts.len()));
+    lines.chain(older).map(|line| ("attempt", line)).collect()
 }
 
 #[cfg(test)]

@@ -56,13 +56,32 @@ pub struct ByType {
     pub seen: u64,
     /// Whether there are more rows than were read, so every count means "at least".
     pub more: bool,
+    /// Types that have ready jobs, but none among the rows that were read. Only an index on the type finds them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub beyond: Vec<TypeCount>,
+    /// Whether no type is missing, even though there are `more` rows.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_all_types: bool,
+}
+
+impl ByType {
+    /// Whether a type that isn't listed may still have jobs.
+    pub(crate) fn may_miss_types(&self) -> bool {
+        self.more && !self.has_all_types
+    }
 }
 
 /// Jobs that have failed or wait for a retry, and whose errors differ only in ids, numbers and quoted values.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Cause {
-    /// The error on one line, with `*` for the parts that vary: `SMTP 421 * try again later`.
+    /// The exception and its message on one line, with `*` for the parts that vary: `SMTP 421 * try again later`.
     pub cause: String,
+    /// The whole error of the job that failed last, with line breaks. Left out of recordings, because it's large.
+    #[serde(skip)]
+    pub example: Option<String>,
+    /// The id of that job.
+    #[serde(default)]
+    pub example_id: Option<String>,
     /// Jobs that have failed for good. The fields on types and times describe these, if there are any.
     pub jobs: u64,
     /// Jobs that wait for a retry.
@@ -175,7 +194,7 @@ pub struct JobRow {
     /// Leases that expired without a result, if attempts don't include them.
     pub expiries: Option<i64>,
     pub holder: Option<String>,
-    /// Start of the last error, in one line.
+    /// The last error, in one line.
     pub error: Option<String>,
 }
 
@@ -264,6 +283,15 @@ pub struct JobFacts {
     pub expires: Option<DateTime<Utc>>,
     /// Last error, with line breaks.
     pub error: Option<String>,
+    /// The exception and its message, in one line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub headline: Option<String>,
+    /// The worker of the last attempt, if the job's row still names it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worker: Option<String>,
+    /// Never read if the queue keeps no attempts.
+    #[serde(default, skip_serializing_if = "Reading::is_unread")]
+    pub log: Reading<JobLog>,
     /// Only for ready jobs, and only if it could be read.
     pub place: Option<PlaceInLine>,
     /// What a blocked job waits for, if the profile says.
@@ -273,6 +301,28 @@ pub struct JobFacts {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_back: Option<Hindrance>,
     pub payload: Payload,
+}
+
+/// The attempts of one job that its row or the library's log still has.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct JobLog {
+    /// Newest first.
+    pub attempts: Vec<PastAttempt>,
+    /// Whether there are older attempts than were read.
+    pub more: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct PastAttempt {
+    /// Its number, from 1.
+    pub attempt: Option<i64>,
+    /// The time that the library records: its end, or else its start.
+    pub at: Option<DateTime<Utc>>,
+    pub worker: Option<String>,
+    /// The library's word for how it ended.
+    pub outcome: Option<String>,
+    /// The exception and its message, in one line.
+    pub error: Option<String>,
 }
 
 /// Why one job can't start.
@@ -285,6 +335,20 @@ pub enum Hindrance {
 }
 
 impl JobFacts {
+    /// The worker that runs the job, or ran it last.
+    pub(crate) fn ran_by(&self) -> Option<&String> {
+        if self.row.state == Some(JobState::Running) {
+            return self.row.holder.as_ref();
+        }
+        self.worker.as_ref().or_else(|| self.log.value()?.attempts.first()?.worker.as_ref())
+    }
+
+    /// The last error in one line. The log may have it where the job's row doesn't.
+    pub(crate) fn last_error(&self) -> Option<&str> {
+        let own = self.headline.as_deref().or_else(|| self.error.as_ref()?.lines().next());
+        own.or_else(|| self.log.value()?.attempts.first()?.error.as_deref())
+    }
+
     /// Time from when the job was due until it started. `None` if it has been rescheduled since.
     pub fn waited(&self) -> Option<TimeDelta> {
         let (started, run_at) = (self.started?, self.run_at?);

@@ -160,6 +160,11 @@ pub trait Fields {
         Ok(self.field::<Option<LossyText>>(at)?.map(|text| text.0))
     }
 
+    /// Reads an array of texts, each as [`Fields::text`] does. Null is an empty array.
+    fn texts(&self, at: usize) -> Result<Vec<String>, Error> {
+        Ok(self.field::<Option<Vec<LossyText>>>(at)?.into_iter().flatten().map(|text| text.0).collect())
+    }
+
     /// Reads a text as one line that is safe to show.
     fn clean_text(&self, at: usize) -> Result<Option<String>, Error> {
         Ok(self.text(at)?.as_deref().map(clean))

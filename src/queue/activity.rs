@@ -12,6 +12,7 @@ use crate::model::{
 };
 use crate::postgres::{Error, Fields, Session};
 use crate::text::clean;
+use crate::text::error::headline;
 
 const MAX_GROUPS: i64 = 100;
 /// Number of jobs that are named.
@@ -87,7 +88,7 @@ impl Queue {
                 job_type: row.clean_text(1)?.unwrap_or_default(),
                 attempts: whole(row, 2)?,
                 lost_runs: whole(row, 3)?,
-                error: row.clean_text(4)?.filter(|error| !error.is_empty()),
+                error: row.text(4)?.as_deref().map(headline).filter(|error| !error.is_empty()),
             })
         };
         let jobs = rows.first().map_or(Ok(0), |row| whole(row, 5))?;

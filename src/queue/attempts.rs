@@ -10,6 +10,7 @@ use super::activity_plan::{ActivityPlan, ROWS};
 use super::sql::HistorySource;
 use crate::model::{Attempts, Outcomes, Tally, TypeOutcomes};
 use crate::postgres::{Error, Fields, Param, Session};
+use crate::text::error::most_common;
 
 const MAX_TYPES: i64 = 200;
 /// The usual pause is known after this many starts, if they're spread over [`STARTS_SPAN_S`] seconds.
@@ -93,7 +94,7 @@ fn of_type(row: &Row) -> Result<TypeOutcomes, Error> {
             streak_s: seconds(row, 8)?,
             retrying: whole(row, 11)?,
             retrying_again: whole(row, 12)?,
-            error: row.clean_text(13)?.filter(|error| !error.is_empty()),
+            error: most_common(&row.texts(13)?),
         },
         runs: whole(row, 14)?,
         longest_run_s: seconds(row, 15)?,

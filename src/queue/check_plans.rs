@@ -39,7 +39,8 @@ fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
         "locked_rows" => &[("int8", "20"), HEAD],
         "inconsistent" => &[("int8", "101")],
         "running_by_type" | "ready_by_type" | "scheduled_by_type" | "failed_by_type" | "done_by_type"
-        | "cancelled_by_type" | "blocked_by_type" | "causes" => &[("int8", "10000"), ("int8", "500")],
+        | "cancelled_by_type" | "blocked_by_type" => &[("int8", "10000"), ("int8", "500")],
+        "causes" => &[("int8", "10000")],
         "jobs" | "search_payloads" => {
             &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")]
         }

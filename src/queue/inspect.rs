@@ -3,6 +3,8 @@
 //! Counts and lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a
 //! search or on request, and only the beginning of one is returned.
 
+use std::collections::BTreeMap;
+
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
@@ -10,17 +12,16 @@ use super::evidence::read_lockers;
 use super::missing_indexes::figures_of;
 use super::{Queue, shown_id, used_params};
 use crate::model::{
-    ByType, Cause, Causes, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload,
-    Percentiles, PlaceInLine, TableFacts, TypeCount,
+    ByType, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles, PlaceInLine,
+    Reading, TableFacts, TypeCount,
 };
 use crate::postgres::{Error, Fields, Param, Session};
+use crate::text::error::{has_cause, headline, in_full, summary};
 use crate::text::{clean, clean_block};
 
 const MAX_TYPES: i64 = 500;
 /// Longest part of a payload that is read, in characters.
 pub(super) const PAYLOAD: u32 = 4096;
-/// Characters of an error that are read: one more than `clean_block` keeps, so that it marks the cut.
-pub(super) const ERROR: u32 = 8193;
 /// A job's release history is looked up in this many of the newest rows of `pgwake.releases`.
 const RELEASES: i64 = 10_000;
 
@@ -73,33 +74,8 @@ impl Queue {
                 .collect::<Result<_, Error>>()?,
             seen: u64::try_from(seen.min(limit)).unwrap_or(0),
             more: seen > limit,
+            ..ByType::default()
         })
-    }
-
-    /// Groups the newest `limit` failed jobs, and the first that wait for a retry, by their error.
-    pub async fn causes(&self, session: &Session, limit: i64) -> Result<Causes, Error> {
-        let sql = &self.inner.sql.causes;
-        if sql.is_empty() {
-            figures_of(JobState::Failed).first().map_or(Ok(()), |figure| self.ensure_shown(*figure))?;
-            return Ok(Causes::default());
-        }
-        let rows = session.query(sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
-        let seen = rows.first().map_or(Ok(None), |r| number(r, 6))?.unwrap_or(0);
-        let cause = |r: &Row| {
-            Ok(Cause {
-                cause: r.clean_text(0)?.unwrap_or_default(),
-                jobs: number(r, 1)?.unwrap_or(0),
-                retrying: number(r, 7)?.unwrap_or(0),
-                last_retry: r.field(8)?,
-                types: number(r, 2)?.unwrap_or(0),
-                job_type: r.clean_text(3)?.unwrap_or_default(),
-                first: r.field(4)?,
-                last: r.field(5)?,
-            })
-        };
-        let causes = rows.iter().map(cause).collect::<Result<_, Error>>()?;
-        let limit = limit.unsigned_abs();
-        Ok(Causes { causes, seen: seen.min(limit), more: seen > limit })
     }
 
     /// Lists at most `limit` jobs of each state that match. Reads only the first `among` jobs of each state.
@@ -112,10 +88,11 @@ impl Queue {
     ) -> Result<Vec<JobRow>, Error> {
         let field = query.field().map(|(field, value)| payload_pattern(field, value));
         let text = query.text.as_ref().filter(|_| field.is_none());
+        let returned = if query.cause.is_some() { among } else { limit };
         let params: [Param<'_>; 7] = [
             (&among, Type::INT8),
             (&query.key, Type::TEXT),
-            (&limit, Type::INT8),
+            (&returned, Type::INT8),
             (&query.state.map(JobState::word), Type::TEXT),
             (&query.cause, Type::TEXT),
             (&text, Type::TEXT),
@@ -125,7 +102,11 @@ impl Queue {
         if sql.is_empty() {
             return Err(Error::NotApplicable("this table has no payload".to_owned()));
         }
-        session.query(sql, used_params(sql, &params)).await?.iter().map(job_row).collect()
+        let rows = session.query(sql, used_params(sql, &params)).await?;
+        match &query.cause {
+            Some(cause) => jobs_of_cause(&rows, cause, limit),
+            None => rows.iter().map(job_row).collect(),
+        }
     }
 
     /// Reads one job in full, with the beginning of its payload if requested.
@@ -143,7 +124,10 @@ impl Queue {
             started: r.field(18)?,
             finished: r.field(12)?,
             expires: r.field(13)?,
-            error: r.text(7)?.as_deref().map(clean_block),
+            error: r.text(20)?.as_deref().map(in_full),
+            headline: r.text(7)?.as_deref().map(headline),
+            worker: r.clean_text(21)?.filter(|name| !name.is_empty()),
+            log: Reading::default(),
             place: None,
             held_back: None,
             waits_for: r.clean_text(19)?,
@@ -236,6 +220,19 @@ fn payload_pattern(field: &str, value: &str) -> String {
     format!(r#""{field}"\s*:\s*("{value}"|{value}\s*[],}}])"#)
 }
 
+/// Keeps the first `limit` jobs of each state whose errors have this cause.
+fn jobs_of_cause(rows: &[Row], cause: &str, limit: i64) -> Result<Vec<JobRow>, Error> {
+    let (mut jobs, mut listed) = (Vec::new(), BTreeMap::<Option<&str>, i64>::new());
+    for row in rows {
+        let of_state = listed.entry(row.field(0)?).or_default();
+        if *of_state < limit && has_cause(&row.text(7)?.unwrap_or_default(), cause) {
+            *of_state += 1;
+            jobs.push(job_row(row)?);
+        }
+    }
+    Ok(jobs)
+}
+
 /// Reads columns 0–8, which are the same for a list and for one job.
 fn job_row(r: &Row) -> Result<JobRow, Error> {
     Ok(JobRow {
@@ -247,7 +244,7 @@ fn job_row(r: &Row) -> Result<JobRow, Error> {
         max_attempts: r.field(5)?,
         expiries: r.field(8)?,
         holder: r.clean_text(6)?,
-        error: r.clean_text(7)?,
+        error: r.text(7)?.as_deref().map(summary),
     })
 }
 

@@ -12,6 +12,7 @@ use super::{Queue, shown_id, used_params};
 use crate::model::{JobAction, JobMatch, JobState, ShownJob};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
+use crate::text::error::has_cause;
 
 /// Recorded with each action, if the schema has a table for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -293,7 +294,8 @@ async fn find_matching(
     let (mut jobs, mut more) = (Vec::new(), false);
     for sql in statements.iter().filter(|sql| !sql.is_empty()) {
         for row in session.query(sql, used_params(sql, &params)).await? {
-            if row.field(3)? {
+            let error = row.text(6)?.unwrap_or_default();
+            if row.field(3)? && only.cause.as_ref().is_none_or(|cause| has_cause(&error, cause)) {
                 jobs.push(read_shown_job(&row, JobState::from_word(row.field(5)?))?);
             }
             more |= row.field::<bool>(4)?;

@@ -6,6 +6,7 @@
 mod activity;
 mod activity_plan;
 mod attempts;
+mod causes;
 mod check_plans;
 mod claim;
 mod claim_index;
@@ -19,6 +20,8 @@ mod finish;
 mod history;
 mod inspect;
 mod job_actions;
+mod job_log;
+mod later_types;
 mod library_workers;
 mod listing;
 mod lost_claims;

@@ -4,10 +4,12 @@ mod activity;
 mod claim;
 mod due_rows;
 mod enqueue;
+mod errors;
 mod finish;
 mod history;
 mod job_actions;
 mod job_timings;
+mod later_types;
 mod library;
 mod other_states;
 mod plain;
@@ -96,7 +98,7 @@ statements! {
     jobs search_payloads job job_with_payload;
     claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
     earliest_waiting earliest_waiting_types claimable mark_scratch tally first_of_type job_lockers ahead
-    match_given_up
+    match_given_up job_log later_types
 }
 
 impl Statements {
@@ -188,7 +190,10 @@ impl Types {
     /// The beginning of a text, for [`crate::postgres::Fields::text`]. In a SQL_ASCII database it's sent as bytes, because
     /// a single text that isn't valid UTF-8 would make the whole query fail.
     pub(super) fn excerpt(&self, text: &str, characters: u32) -> String {
-        let text = format!("left({text}, {characters})");
+        self.sendable(format!("left({text}, {characters})"))
+    }
+
+    fn sendable(&self, text: String) -> String {
         if self.is_sql_ascii { format!("convert_to({text}, 'SQL_ASCII')") } else { text }
     }
 }

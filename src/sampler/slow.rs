@@ -30,10 +30,10 @@ const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
 /// Opening a session takes many round trips, and there may be a thousand queues.
 const OPEN_DEADLINE: Duration = Duration::from_secs(60);
 const MAX_LISTED: i64 = 200;
-/// Payloads are large, so a search reads fewer of them.
+/// Payloads and errors are large, so a search by payload or by cause reads fewer jobs.
 const MAX_PAYLOADS: i64 = 2_000;
 const MAX_INCONSISTENT: i64 = 100;
-/// Maximum number of failed jobs to group by error. Each costs the server about 40 µs.
+/// Maximum number of failed jobs to group by error.
 const MAX_FAILED: i64 = 1_000;
 /// Maximum number of done jobs whose timings are read.
 const MAX_DONE: i64 = 1_000;
@@ -161,7 +161,8 @@ impl SlowSampler {
         match intent {
             Intent::Jobs { queue, query } => {
                 let among = self.setup.sampling.by_type;
-                let among = if query.field().is_some() { among.min(MAX_PAYLOADS) } else { among };
+                let is_costly = query.field().is_some() || query.cause.is_some();
+                let among = if is_costly { among.min(MAX_PAYLOADS) } else { among };
                 let (jobs, taken_at) = match self.jobs(queue, query, among).await {
                     Ok((jobs, at)) => (Reading::exact(jobs, at), at),
                     // A failed query returns no server time, so use the local clock.
@@ -240,6 +241,11 @@ impl SlowSampler {
                 && matches!(job.row.state, Some(JobState::Ready | JobState::Blocked))
             {
                 job.held_back = Box::pin(queue.hindrance(session, id)).await.ok().flatten();
+            }
+            if let Ok(Some(job)) = &mut found
+                && let Some(log) = Box::pin(queue.job_log(session, id)).await.transpose()
+            {
+                job.log = reading(log, now);
             }
             Ok(JobDetail {
                 queue: name.to_owned(),
@@ -411,9 +417,15 @@ async fn read_queue(
         true => reading(queue.by_type(session, state, limit).await, now).or_last(last.jobs_in(state)),
         false => Reading::default(),
     };
+    let ready = async {
+        let mut ready = queue.by_type(session, JobState::Ready, limit).await?;
+        // If this fails, the types beyond the limit stay unknown.
+        let _ = Box::pin(queue.add_later_types(session, &mut ready)).await;
+        Ok(ready)
+    };
     let (running, ready, scheduled, failed, cancelled, blocked, others) = join!(
         queue.by_type(session, JobState::Running, limit),
-        queue.by_type(session, JobState::Ready, limit),
+        ready,
         queue.by_type(session, JobState::Scheduled, limit),
         queue.by_type(session, JobState::Failed, limit),
         optional(JobState::Cancelled),

@@ -4,6 +4,7 @@
 
 mod clean;
 mod encoding;
+pub(crate) mod error;
 mod format;
 mod ident;
 mod secret;

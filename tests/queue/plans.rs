@@ -136,7 +136,7 @@ async fn check(table: &str, stale: bool) {
     listed.extend([(&200_i64 as &(dyn ToSql + Sync), Type::INT8), (&None::<&str>, Type::TEXT)]);
     listed.extend([(&None::<&str> as &(dyn ToSql + Sync), Type::TEXT), (&None::<&str>, Type::TEXT)]);
     let grouped = vec![(&1000_i64 as &(dyn ToSql + Sync), Type::INT8), (&500_i64, Type::INT8)];
-    for (name, params) in [("jobs", listed), ("causes", grouped.clone()), ("done_by_type", grouped)] {
+    for (name, params) in [("jobs", listed), ("causes", grouped[..1].to_vec()), ("done_by_type", grouped)] {
         let text = plan(&client, &queue, name, &params).await;
         assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
     }

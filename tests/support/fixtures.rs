@@ -324,7 +324,10 @@ pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Re
         times: None,
     };
     let seen = types.iter().map(|t| t.1).sum();
-    Reading::exact(ByType { types: types.iter().map(count).collect(), seen, more }, server_time(second))
+    Reading::exact(
+        ByType { types: types.iter().map(count).collect(), seen, more, ..ByType::default() },
+        server_time(second),
+    )
 }
 
 /// A pass of the slow sampler that found jobs in every state.
@@ -359,6 +362,8 @@ pub fn some_backlog(second: u64) -> Backlog {
         retrying: 0,
         last_retry: None,
         cause: clean(text),
+        example: Some(format!("{}\n  at render (invoice.rs:41)", text.replace('*', "4711"))),
+        example_id: Some("4711".into()),
         jobs,
         types: 1,
         job_type: "invoice.render".into(),
@@ -425,6 +430,9 @@ pub fn job_4700(second: u64, payload: bool) -> JobDetail {
     let row = jobs_of_mail(second).jobs.value().unwrap()[0].clone();
     let facts = JobFacts {
         held_back: None,
+        headline: None,
+        worker: None,
+        log: Reading::default(),
         expires: row.due,
         run_at: Some(at - TimeDelta::seconds(255)),
         row,
@@ -465,6 +473,9 @@ pub fn detail_of(id: &str, second: u64) -> JobDetail {
     let failed = row.state == Some(JobState::Failed);
     let facts = JobFacts {
         held_back: None,
+        headline: None,
+        worker: None,
+        log: Reading::default(),
         expires: None,
         run_at: row.due,
         status: if failed { "failed" } else { "ready" }.into(),

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::ActionSql;
-use super::sections::{BlockedSql, HistorySql, SessionsSql, WorkersSql};
+use super::sections::{BlockedSql, HistorySql, JobLogSql, SessionsSql, WorkersSql};
 use crate::model::{Fencing, JobState, Rescue};
 use crate::text::{clean, quote_literal};
 
@@ -82,6 +82,9 @@ pub struct Library {
     /// Alternatives: the first one that fits the schema and has its index is used.
     #[serde(default)]
     pub(in crate::queue) history: Vec<HistorySql>,
+    /// Alternatives: the first one that fits the schema is used.
+    #[serde(default)]
+    pub(in crate::queue) job_log: Vec<JobLogSql>,
     pub(in crate::queue) workers: Option<WorkersSql>,
     /// Alternatives, as for `history`.
     #[serde(default)]
@@ -149,6 +152,8 @@ pub struct JobSql {
     pub started_at: Option<String>,
     pub finished_at: Option<String>,
     pub error: Option<String>,
+    /// The worker that ran a job that isn't running any more. By default `lease.holder`.
+    pub worker: Option<String>,
     pub payload: Option<String>,
     pub key: Option<String>,
     /// What a blocked job waits for, such as `its concurrency key mail`.

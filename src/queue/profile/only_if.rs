@@ -13,6 +13,7 @@ impl Library {
         let sources = self.states.values().flatten().chain(self.mover.iter().flat_map(|mover| &mover.rows));
         let mut all: Vec<&Option<String>> = sources.map(|source| &source.only_if).collect();
         all.extend(self.history.iter().map(|history| &history.only_if));
+        all.extend(self.job_log.iter().map(|log| &log.only_if));
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
         all.extend(self.workers.iter().map(|workers| &workers.only_if));
         let sections = [&self.release, &self.retry, &self.give_up, &self.run_now];
@@ -35,6 +36,7 @@ impl Library {
         }
         self.unknown.retain(|state, _| self.states.get(state).is_none_or(Vec::is_empty));
         self.history.retain(|history| fits(&history.only_if));
+        self.job_log.retain(|log| fits(&log.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));
         let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];

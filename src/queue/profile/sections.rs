@@ -18,6 +18,15 @@ pub(in crate::queue) struct HistorySql {
     pub has_retries: bool,
 }
 
+/// The attempts of one job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct JobLogSql {
+    pub only_if: Option<String>,
+    /// Selects the fields of [`PastAttempt`](crate::model::PastAttempt) for the job `t`, in their order.
+    pub select: String,
+}
+
 /// The library's table of heartbeats.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -1,6 +1,6 @@
 //! Statements about jobs that can't start or keep coming back, and about a library's workers.
 
-use super::history::{HistorySource, first_line};
+use super::history::HistorySource;
 use super::other_states::OtherStatesSource;
 use super::{ID, LibraryBuilder, NAME};
 use crate::model::{Attempts, JobState, Repeater};
@@ -158,9 +158,8 @@ impl LibraryBuilder<'_> {
             let has_error = has_failed.map_or_else(|| has_error.clone(), |sql| format!(" and ({sql})"));
             let of = |rows: String| {
                 format!(
-                    "(select {id}, {kind}, {attempts}, {lost}, {}\n   \
+                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text\n   \
                      from {rows} where {attempts} >= {}{has_error} or {lost} >= {})",
-                    first_line(error),
                     Repeater::ATTEMPTS,
                     Repeater::LOST_RUNS,
                 )
@@ -177,7 +176,7 @@ impl LibraryBuilder<'_> {
              order by r.lost >= {} is true desc, r.attempts desc, length(r.id), r.id\nlimit $2",
             self.types.excerpt("r.id", ID),
             self.types.excerpt("r.kind", NAME),
-            self.types.excerpt("r.error", NAME),
+            self.types.error_excerpt("r.error"),
             sources.join("\n  union all\n  "),
             Repeater::LOST_RUNS,
         )

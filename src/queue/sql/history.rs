@@ -63,7 +63,7 @@ impl LibraryBuilder<'_> {
             .replace("{rate_span}", &Attempts::RATE_SPAN_S.to_string())
             .replace("{lately}", &Attempts::LATELY_S.to_string())
             .replace("{kind}", &self.types.excerpt("t.kind", NAME))
-            .replace("{error}", &self.types.excerpt("t.error", NAME));
+            .replace("{error}", &self.types.error_excerpt("x.error"));
         // This comes last, because the profile's SQL may contain anything.
         fixed.replace("{sources}", &sources.join("\n  union all\n  ")).trim_end().to_owned()
     }
@@ -82,12 +82,11 @@ impl LibraryBuilder<'_> {
         };
         format!(
             "(select h.job::text, {kind}, {outcome},\n          {at},\n          {due},\n          {started},\n          \
-             h.attempts::int8, case when h.outcome::text = 'failed' then {error} end, false\n   \
+             h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false\n   \
              from ({select}) h(job, queue, kind, outcome, at, due, started, attempts, error))",
             at = self.ago("h.at"),
             due = self.ago("h.due"),
             started = self.ago("h.started"),
-            error = first_line("h.error"),
         )
     }
 
@@ -96,7 +95,7 @@ impl LibraryBuilder<'_> {
         let Some(has_failed) = self.has_failed() else { return Vec::new() };
         let outcome = if are_in_history { "null::text" } else { "'failed'::text" };
         let ago = self.failed_at().map_or_else(|| "null::float8".to_owned(), |at| self.ago(at));
-        let error = first_line(self.l.job.error.as_deref().unwrap_or("null"));
+        let error = format!("({})::text", self.error());
         let (id, kind, attempts) = (self.id(), self.kind(), Self::whole(self.l.job.attempts.as_ref()));
         let rows = self.first_rows(&[JobState::Scheduled, JobState::Ready], missing);
         let select = |rows| {
@@ -188,13 +187,4 @@ impl LibraryBuilder<'_> {
             reached = self.newest_reached(missing),
         ))
     }
-}
-
-/// The first line of an error that says something. A Python traceback has that at its end.
-pub(super) fn first_line(error: &str) -> String {
-    format!(
-        "left(case when starts_with(({error})::text, 'Traceback (most recent call last)') \
-         then split_part(rtrim(right(({error})::text, 1000), E'\\n'), E'\\n', -1) \
-         else split_part(ltrim(left(({error})::text, 1000), E'\\n'), E'\\n', 1) end, 200)"
-    )
 }

@@ -9,9 +9,6 @@ use crate::queue::missing_indexes::MissingFigures;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::text::quote_literal;
 
-/// Number of leading characters of an error that are used to group failures by cause.
-const LINE: u32 = 200;
-
 /// Identifies one version of a row: partition, ctid, the transaction that wrote it, and the server's start. After a
 /// fail-over or a restore, another job can get the same ctid from a transaction with the same number.
 const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text \
@@ -25,37 +22,25 @@ fn shown_job(id: &str, version: &str) -> String {
 /// Filters jobs by error. `jobs` selects [`shown_job`], error and state. Comparing errors is slow, so at most $1 rows are
 /// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
 ///
-/// $4 substring of the error, $6 [`cause`] of the error. Either may be null.
-fn choose(jobs: &str) -> String {
+/// $4 substring of the error, or null. If $6 names a cause, the last column has the error, for the caller to compare.
+fn choose(types: &Types, jobs: &str) -> String {
     format!(
-        "select id, place, version, fits, n >= $1, state\nfrom (\n  select b.*, row_number() over () as n, coalesce(\n    \
-             ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)\n    \
-             and ($6::text is null or {cause} = $6::text), false) as fits\n  \
+        "select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then {error} end\n\
+         from (\n  select b.*, row_number() over () as n, coalesce(\n    \
+             $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits\n  \
          from (select * from (\n{jobs}\n  ) j limit $1) b\n) s\nwhere fits or n >= $1",
-        cause = cause("b.error")
+        error = types.error_excerpt("s.error")
     )
 }
 
-/// The first line of an error, with `*` for ids, numbers and quoted values. HTTP and SMTP status codes are kept.
-/// Whitespace and control characters collapse to single spaces, so that cleaning the text for display won't change it.
-fn cause(error: &str) -> String {
-    let quoted = quote_literal(r#"(?<!\w)('[^']*'|"[^"]*"|`[^`]*`)(?!\w)"#);
-    let numbers =
-        quote_literal(r"\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\W{1,2})[45]\d\d\M)[\w-]*\d[\w.:-]*");
-    let line = format!(
-        "btrim(regexp_replace(split_part(left(coalesce({error}, ''), {LINE}), E'\\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g'))"
-    );
-    format!("regexp_replace(regexp_replace({line}, {quoted}, '*', 'g'), {numbers}, '*', 'g')")
-}
-
-/// Filter for a job list: $2 hash of the type, $5 [`cause`], $6 substring of the type or error. Each may be null. With
-/// `payload`, $7 is a regular expression that the payload must match.
+/// Filter for a job list: $2 hash of the type, $5 cause, $6 substring of the type or error. Each may be null. With
+/// `payload`, $7 is a regular expression that the payload must match. A cause only rules out jobs without an error. The
+/// caller compares the others.
 pub(super) fn matches_query(payload: bool) -> String {
     let payload = if payload { "\n   and b.payload::text ~ $7::text" } else { "" };
     format!(
-        "($2::text is null or md5(b.kind) = $2::text)\n   and ($5::text is null or {} = $5::text)\n   \
-         and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0){payload}",
-        cause("b.raw_error")
+        "($2::text is null or md5(b.kind) = $2::text)\n   and (coalesce($5::text, '') = '' or b.error is not null)\n   \
+         and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0){payload}"
     )
 }
 
@@ -65,23 +50,6 @@ pub(super) fn group_by_type(types: &Types, rows: &str, more: &str) -> String {
         "select md5(s.kind), {}, count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue){more}\n\
          from ({rows}) s\ngroup by s.kind\norder by 3 desc, 2\nlimit $2",
         types.excerpt("s.kind", NAME),
-    )
-}
-
-/// Groups failed jobs by [`cause`]. `failed` selects kind, error and ended, with $1 as limit; $2 limit of causes.
-pub(super) fn group_by_cause(types: &Types, failed: &str) -> String {
-    format!(
-        "select {}, count(*) filter (where not s.waits),\n       \
-         coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), {},\n       \
-         case when bool_and(s.waits) then min(s.ended) else min(s.ended) filter (where not s.waits) end,\n       \
-         case when bool_and(s.waits) then max(s.ended) else max(s.ended) filter (where not s.waits) end,\n       \
-         (sum(count(*) filter (where not s.waits)) over ())::int8,\n       \
-         count(*) filter (where s.waits), max(s.ended) filter (where s.waits)\n\
-         from (select {} as cause, f.kind, f.ended, f.waits from (\n{failed}\n) f) s\n\
-         group by s.cause\norder by 2 desc, 8 desc, s.cause\nlimit $2",
-        types.excerpt("s.cause", NAME),
-        types.excerpt("coalesce(min(s.kind) filter (where not s.waits), min(s.kind))", NAME),
-        cause("f.error"),
     )
 }
 
@@ -313,6 +281,6 @@ impl LibraryBuilder<'_> {
             })
         };
         let all: Vec<String> = case.states().map(select).filter(|s| !s.is_empty()).collect();
-        if all.is_empty() { String::new() } else { choose(&all.join("\nunion all\n")) }
+        if all.is_empty() { String::new() } else { choose(self.types, &all.join("\nunion all\n")) }
     }
 }

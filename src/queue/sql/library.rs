@@ -4,11 +4,11 @@
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the queue reports which index to add.
 
-use super::job_actions::{group_by_cause, group_by_type, matches_query};
+use super::job_actions::{group_by_type, matches_query};
 use super::{ID, NAME, Statements, Types, USUAL_PATH};
 use crate::model::JobState;
 use crate::postgres::raw_text;
-use crate::queue::inspect::{ERROR, PAYLOAD};
+use crate::queue::inspect::PAYLOAD;
 use crate::queue::missing_indexes::{MissingFigures, Part};
 use crate::queue::profile::{ActionCase, Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
@@ -43,6 +43,8 @@ impl LibraryBuilder<'_> {
             claimable: self.claimable(missing),
             by_type: JobState::ALL.map(|state| self.by_type(state, missing)),
             causes: self.causes(missing),
+            job_log: self.job_log(),
+            later_types: self.later_types(),
             jobs: self.jobs(missing, false),
             search_payloads: self.jobs(missing, true),
             first_of_type: self.first_of_type(missing),
@@ -358,31 +360,6 @@ impl LibraryBuilder<'_> {
         group_by_type(self.types, &format!("select * from (\n{rows}\n) r limit $1"), "")
     }
 
-    /// $1 limit of rows to read, $2 limit of causes.
-    fn causes(&self, missing: &MissingFigures) -> String {
-        if self.l.sources(JobState::Failed).is_empty() || missing.lacks_state(JobState::Failed) {
-            return String::new();
-        }
-        let error = self.l.job.error.as_ref().map_or("null", String::as_str);
-        let failed = self.select_each(JobState::Failed, "\nunion all\n", |source| {
-            let (kind, rows) = (self.kind(), self.rows(source));
-            let ended = self.finite(self.l.job.finished_at.as_ref());
-            let order = self.order_by(source, JobState::Failed, missing);
-            format!(
-                "(select {kind} as kind, ({error})::text as error, {ended} as ended, false as waits from {rows}{order} limit $1)"
-            )
-        });
-        let mut sources = vec![failed];
-        if let Some(has_failed) = self.has_failed().filter(|_| self.l.job.error.is_some()) {
-            let (kind, ended) = (self.kind(), self.finite(self.failed_at()));
-            let waiting = self.first_rows(&[JobState::Scheduled, JobState::Ready], missing);
-            sources.extend(waiting.iter().map(|rows| {
-                format!("(select {kind}, ({error})::text, {ended}, true from {rows} where {has_failed} limit $1 / 2)")
-            }));
-        }
-        group_by_cause(self.types, &sources.join("\nunion all\n"))
-    }
-
     /// ` order by …`, or an empty string if no index provides that order.
     pub(super) fn order_by(&self, source: &RowSource, state: JobState, missing: &MissingFigures) -> String {
         if ORDERED.iter().any(|(figure, of)| *of == state && missing.has(*figure)) {
@@ -402,8 +379,8 @@ impl LibraryBuilder<'_> {
         }
     }
 
-    /// The columns of a job in a list, with the error cut to `error` characters.
-    fn listed(&self, kind: &str, due: &str, error: u32) -> String {
+    /// The columns of a job in a list.
+    fn listed(&self, kind: &str, due: &str, error: &str) -> String {
         let j = &self.l.job;
         format!(
             "{id} as id, {kind} as kind, {due} as due, {attempts} as attempts, {max} as most, {holder} as holder, {error} as error, \
@@ -412,7 +389,6 @@ impl LibraryBuilder<'_> {
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             max = Self::whole(self.l.job.max_attempts.as_ref()),
             holder = self.text(Some(&self.l.lease.holder), NAME),
-            error = self.text(j.error.as_ref(), error),
             expiries = Self::whole(j.expiries.as_ref()),
         )
     }
@@ -437,14 +413,18 @@ impl LibraryBuilder<'_> {
                 rows = format!("{newest} where {}", self.is(source));
             }
             format!(
-                "(select '{word}', b.id, {begins}, b.due, b.attempts, b.most, b.holder, b.error, b.expiries\n \
-                 from (select {listed}, ({error})::text as raw_error{searched}\n       \
+                "(select '{word}', b.id, {begins}, b.due, b.attempts, b.most, b.holder, {error}, b.expiries\n \
+                 from (select {listed}{searched}\n       \
                  from {rows} and ($4::text is null or $4::text = '{word}'){order} limit $1) b\n \
                  where {matches}\n limit $3)",
                 word = state.word(),
                 begins = self.types.excerpt("b.kind", NAME),
-                listed = self.listed(&self.kind(), &self.finite(Some(due)), NAME),
-                error = job.error.as_deref().unwrap_or("null"),
+                listed = self.listed(
+                    &self.kind(),
+                    &self.finite(Some(due)),
+                    &format!("({})::text", self.error())
+                ),
+                error = self.types.error_excerpt("b.error"),
                 order = self.order_by(source, state, missing),
                 matches = matches_query(payload),
             )
@@ -573,12 +553,14 @@ impl LibraryBuilder<'_> {
         format!(
             "pgwake_state as state, {listed}, {status} as status, {key} as key, {created} as created, {finished} as finished, \
              case when pgwake_state = 'running' then {until} end as until, {payload}, {run_at} as run_at, {started} as started, \
-             case when pgwake_state = 'blocked' then {waits_for} end as waits_for",
+             case when pgwake_state = 'blocked' then {waits_for} end as waits_for, {full_error} as full_error, {worker} as worker",
+            full_error = self.types.full_error(self.error()),
+            worker = self.text(Some(j.worker.as_ref().unwrap_or(&self.l.lease.holder)), NAME),
             waits_for = self.text(j.waits_for.as_ref(), NAME),
             listed = self.listed(
                 &self.types.excerpt(&self.kind(), NAME),
                 &self.finite(Some(&self.l.job.run_at)),
-                ERROR
+                &self.types.error_excerpt(self.error())
             ),
             status = self.text(Some(j.status.as_ref().unwrap_or(&"pgwake_state".to_owned())), NAME),
             key = self.text(j.key.as_ref(), NAME),

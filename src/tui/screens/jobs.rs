@@ -103,7 +103,10 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         let Some(counted) = reading.value() else {
             return grid::right_cell(ui, "—", cells, Role::Unknown);
         };
-        let mark = if counted.more { "≥" } else { "" };
+        if found.is_none() && counted.may_miss_types() {
+            return grid::right_cell(ui, "?", cells, Role::Unknown);
+        }
+        let mark = if counted.more && found.is_some() { "≥" } else { "" };
         let n = found.unwrap_or(0);
         let role = match (n, reading.is_current()) {
             (0, _) | (_, false) => Role::Dim,
@@ -119,6 +122,9 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
     let kind = kind_within(&line.job_type, queue.filter(|_| w[1] > 0));
     let (oldest, oldest_role) = match line.oldest {
         _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),
+        None if b.ready.value().is_none_or(|ready| ready.may_miss_types()) => {
+            ("?".to_owned(), Role::Unknown)
+        }
         None => (if line.jobs[0].is_some() { "?" } else { "none" }.to_owned(), Role::Dim),
         Some(s) if s > ui.app.setup().thresholds.oldest_ready_s && !is_old => (age(s), Role::Warn),
         Some(s) => (age(s), role),

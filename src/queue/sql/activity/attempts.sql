@@ -38,7 +38,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, {lately})),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -47,10 +47,15 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
   limit $2
 )
 select {kind}, t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, {error},
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select {error}
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f

@@ -1,0 +1,104 @@
+//! Errors are grouped by their exception and codes, wherever in a long trace those are. A retry touches one group.
+
+use serde_json::Value;
+
+use crate::library_scene::Scene;
+use crate::support::library::fixture;
+use crate::support::queue::{ask, run as sql};
+
+/// A table of one's own. Each job's type says which error it has. Jobs with an even number have a very long trace.
+const JOBS: &str = r#"
+create table tasks (id bigserial primary key, job_type text not null, status text not null default 'failed',
+                    run_at timestamptz not null default now(), finished_at timestamptz default now(),
+                    attempts int not null default 1, last_error text);
+insert into tasks (job_type, last_error)
+select name, replace(replace(replace(error, '<n>', (400 + n)::text),
+         '<python>', E'Traceback (most recent call last):\n' || repeat(E'  File "/app/jobs.py", line 7, in run\n    send()\n', frames)),
+         '<java>', repeat(E'\n\tat shop.Job.run(Job.java:7)', frames))
+from (values
+  ('card', E'<python>shop.CardDeclined: order <n>\n'),
+  ('disk', E'<python>OSError: [Errno 28] full\n\nThe above exception was the direct cause of the following exception:\n\n<python>shop.Failed: job <n>'),
+  ('dns', E'<python>socket.gaierror: no name\n\nThe above exception was the direct cause of the following exception:\n\n<python>shop.Failed: job <n>'),
+  ('io', E'shop.JobException: job <n><java>\nCaused by: java.io.IOException: closed<java>'),
+  ('sql', E'shop.JobException: job <n><java>\nCaused by: java.sql.SQLException: SQLSTATE 40001<java>'),
+  ('login', 'POST https://app:hunter@api.shop.example/orders/<n> failed with status 401'),
+  ('down', 'POST https://app:hunter@api.shop.example/orders/<n> failed with status 503')
+) e(name, error), generate_series(1, 4) n, lateral (select case when n % 2 = 0 then 3000 else 2 end) f(frames);
+insert into tasks (job_type, last_error)
+select 'json', jsonb_build_object('backtrace', array_fill('app/jobs/base.rb:7'::text, array[n * n * 50]),
+                                  'exception_class', 'BadAddress', 'message', 'user ' || n)
+from generate_series(1, 4) n"#;
+
+const CAUSES: [(&str, &str); 8] = [
+    ("card", "shop.CardDeclined: order *"),
+    ("disk", "shop.Failed: job *, caused by OSError: [Errno 28] full"),
+    ("dns", "shop.Failed: job *, caused by socket.gaierror: no name"),
+    ("down", "POST https://api.shop.example/* failed with status 503"),
+    ("io", "shop.JobException: job *, caused by java.io.IOException: closed"),
+    ("json", "BadAddress: user *"),
+    ("login", "POST https://api.shop.example/* failed with status 401"),
+    ("sql", "shop.JobException: job *, caused by java.sql.SQLException: SQLSTATE 40001"),
+];
+
+fn causes(scene: &Scene, options: &[&str]) -> Vec<Value> {
+    let ran = scene.run(&[&["job", "failures", "--json"], options].concat());
+    assert!(!ran.out.contains("hunter"), "{ran:?}");
+    let json: Value = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {ran:?}"));
+    let mut causes = json[0]["causes"].as_array().unwrap_or_else(|| panic!("{ran:?}")).clone();
+    causes.sort_by_key(|cause| cause["job_type"].to_string());
+    causes
+}
+
+#[track_caller]
+fn assert_grouped(causes: &[Value]) {
+    let found: Vec<_> =
+        causes.iter().map(|c| (c["job_type"].as_str().unwrap(), c["cause"].as_str().unwrap())).collect();
+    assert_eq!(found, CAUSES);
+    assert!(causes.iter().all(|cause| cause["jobs"] == 4));
+}
+
+#[tokio::test]
+async fn a_guessed_table_has_causes_with_whole_examples() {
+    let scene = Scene::new(JOBS, "update tasks set finished_at = now()
+                                   - case when length(last_error) < 9000 then interval '1 min' else '0' end").await;
+    let causes = causes(&scene, &[]);
+    assert_grouped(&causes);
+    let example = causes[0]["example"].as_str().unwrap();
+    assert!(example.starts_with("Traceback (most recent call last):\n  File"), "{example}");
+    assert!(example.contains("\nshop.CardDeclined: order 40") && (7_000..8_200).contains(&example.len()));
+    let job = scene.run(&["job", causes[0]["example_id"].as_str().unwrap()]).out;
+    assert!(job.contains("it has failed: shop.CardDeclined: order 40"), "{job}");
+    assert!(job.contains("    [...]\n") && job.contains("\n    shop.CardDeclined: order 40"), "{job}");
+}
+
+#[tokio::test]
+async fn a_retry_of_a_cause_touches_exactly_its_jobs() {
+    let scene = Scene::new(JOBS, "").await;
+    assert_eq!(scene.run(&["migrate"]).code, 0);
+    let copy = "insert into pgwake.jobs (job_type, status, finished_at, last_error)
+                select job_type, status, finished_at, last_error from tasks";
+    sql(&scene.client, copy).await;
+    assert_grouped(&causes(&scene, &["--queue", "jobs"]));
+    let retry = |cause| scene.run(&["job", "retry", "--queue", "jobs", "--yes", "--cause", cause]);
+    let ready = "select concat(count(*), ' ', string_agg(distinct job_type, ' ')) from pgwake.jobs where status = 'ready'";
+    retry("Traceback (most recent call last):");
+    assert_eq!(ask(&scene.client, ready).await.unwrap(), "0 ");
+    for (job_type, cause) in CAUSES {
+        let ran = retry(cause);
+        assert_eq!(ask(&scene.client, ready).await.unwrap(), format!("4 {job_type}"), "{ran:?}");
+        sql(&scene.client, "delete from pgwake.jobs where status = 'ready'").await;
+    }
+}
+
+#[tokio::test]
+async fn the_verdict_names_the_most_common_cause() {
+    let retrying = r#"truncate river_job;
+        insert into river_job (state, kind, attempt, max_attempts, attempted_at, scheduled_at, errors)
+        select 'retryable', 'mail', 2, 25, now() - n * interval '1 s', now() + interval '1 h',
+               array[jsonb_build_object('error', case when n <= 3 then 'timeout' else
+                 'a.Failed: job ' || n || repeat(E'\n\tat a.B.c(B.java:1)', 500) || E'\nCaused by: a.Down: HTTP 503' end)]
+        from generate_series(1, 12) n"#;
+    let status = Scene::new(fixture("river"), retrying).await.status();
+    let detail = status["diagnosis"]["detail"].as_str().unwrap();
+    assert!(detail.contains(": a.Failed: job *, caused by a.Down: HTTP 503"), "{detail}");
+}
