@@ -20,6 +20,7 @@ pub enum Action {
     Bottom,
     NextList,
     Open,
+    Details,
     Back,
     Filter,
     Sort,
@@ -104,7 +105,7 @@ impl Action {
     pub fn is_about_a_row(self) -> bool {
         let is_about_all =
             matches!(self, Self::ReleaseExpired | Self::RetryAll | Self::Wake | Self::Worker);
-        self == Self::Open || self.changes() && !is_about_all
+        matches!(self, Self::Open | Self::Details | Self::Payload) || self.changes() && !is_about_all
     }
 
     /// Whether this action needs an upper-case key, so that nobody presses it by accident.
@@ -118,15 +119,21 @@ pub enum Scope {
     Everywhere,
     /// Screens with leases or the workers that have them: Overview, Leases and Workers.
     Leases,
-    /// The list of job types.
+    /// Lists whose rows have a job type: types, causes, jobs and leases.
     Types,
-    /// Lists of jobs and of failure causes.
+    /// Lists of individual jobs on the Jobs screen.
     Jobs,
     Sessions,
     WakeUps,
     Demo,
     /// Every screen of a replay. These keys win over all others.
     Replay,
+    /// Lists whose rows can hold leases: jobs, leases and workers.
+    Running,
+    /// Lists whose rows can hold failed jobs: types, causes and jobs.
+    Failed,
+    /// Lists in which a row is one job: jobs and leases.
+    OneJob,
 }
 
 impl Scope {
@@ -135,8 +142,11 @@ impl Scope {
         match self {
             Self::Everywhere | Self::Demo | Self::Replay => None,
             Self::Leases => Some("on the screens Overview, Leases and Workers"),
-            Self::Types => Some("on the list of job types"),
-            Self::Jobs => Some("on lists of jobs, and on the list of why jobs failed"),
+            Self::Types => Some("on lists of types, causes, jobs and leases"),
+            Self::Jobs => Some("on a list of jobs: Enter on a type or cause opens one"),
+            Self::Running => Some("on lists of jobs, leases and workers"),
+            Self::Failed => Some("on lists of types, causes and jobs"),
+            Self::OneJob => Some("on lists of jobs and leases"),
             Self::Sessions => Some("on the screen Sessions"),
             Self::WakeUps => Some("on the screen Wake-ups"),
         }
@@ -219,6 +229,12 @@ pub const KEYS: &[Binding] = &[
     everywhere(Action::Top, &[Key::Char('g'), Key::Home], HELP_ONLY, "first row"),
     everywhere(Action::Bottom, &[Key::Char('G'), Key::End], HELP_ONLY, "last row"),
     everywhere(Action::Open, &[Key::Enter], ("open", 1), "open the selected row"),
+    everywhere(
+        Action::Details,
+        &[Key::Char('i')],
+        ("details", 4),
+        "show the details of the selected row in full",
+    ),
     everywhere(Action::NextList, &[Key::Tab], ("next list", 5), "next list on this screen"),
     everywhere(Action::Back, &[Key::Esc], HELP_ONLY, "go back one step"),
     everywhere(Action::Causes, &[Key::Char('f')], ("why jobs fail", 4), "show why jobs failed, by cause"),
@@ -230,7 +246,7 @@ pub const KEYS: &[Binding] = &[
     ),
     binding(
         Action::Job(JobAction::Release),
-        Scope::Leases,
+        Scope::Running,
         &[Key::Char('r')],
         ("release", 2),
         "release the selected job, or all jobs of a worker (asks first)",
@@ -247,14 +263,14 @@ pub const KEYS: &[Binding] = &[
         Scope::Types,
         &[Key::Char('z')],
         ("pause", 2),
-        "pause the selected type of jobs, or resume it (asks first)",
+        "pause or resume the job type of the selected row (asks first)",
     ),
     binding(
         Action::Job(JobAction::Retry),
-        Scope::Jobs,
+        Scope::Failed,
         &[Key::Char('a')],
         ("retry", 2),
-        "retry the selected job, or the jobs of a cause (asks first)",
+        "retry the failed jobs of the selected row (asks first)",
     ),
     binding(
         Action::RetryAll,
@@ -344,7 +360,7 @@ pub const KEYS: &[Binding] = &[
     everywhere(Action::Reverse, &[Key::Char('S')], HELP_ONLY, "reverse the order of the list"),
     binding(
         Action::Payload,
-        Scope::Jobs,
+        Scope::OneJob,
         &[Key::Char('v')],
         ("payload", 3),
         "show or hide a job's payload",

@@ -69,7 +69,7 @@ pub const FIGURES: &[Figure] = &[
     figure!("running", "running", Count, |s| count(&s.counts.running), no_limits),
     figure!("expired", "expired leases", Count, |s| count(&s.counts.expired), no_limits),
     figure!("failed", "failed", Count, |s| count(&s.counts.failed), no_limits),
-    figure!("queue_usage", "queue usage", Percent, |s| s.vitals.queue_usage.map(|share| Some(share * 100.0)), |t| (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0)))),
+    figure!("queue_usage", "NOTIFY queue", Percent, |s| s.vitals.queue_usage.map(|share| Some(share * 100.0)), |t| (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0)))),
     figure!("claim_success_rate", "claim success", Percent, |s| s.vitals.claim_success.map(|share| share.map(|share| share * 100.0)), no_limits),
     figure!("claim_p99", "claim p99", Milliseconds, |s| s.vitals.claim_p99_ms.clone(), |t| (Some(Range::up_to(t.claim_p99_ms)), None)),
     figure!("reconnect_recovery_seconds", "recovery p95", Seconds, |s| s.vitals.recovery_p95.clone(), |t| tenfold(t.recovery_p95_s)),

@@ -1,5 +1,6 @@
 //! A finding: one reason why work isn't getting done.
 
+use super::culprit::Culprit;
 use super::facts::Facts;
 use crate::model::{Reading, Trouble, text_enum};
 use crate::text::counted;
@@ -153,6 +154,8 @@ pub struct Judged {
     pub detail: String,
     /// Replaces the finding's title, if the evidence is weaker than that.
     pub title: Option<&'static str>,
+    /// The rows that the evidence points to. Empty unless the verdict is bad.
+    pub(crate) culprits: Vec<Culprit>,
 }
 
 /// A firing alert can only end when its value is below this share of the limit.
@@ -161,7 +164,7 @@ const MARGIN: f64 = 0.9;
 impl Judged {
     fn new(verdict: Verdict, figure: impl Into<String>) -> Self {
         let figure = figure.into();
-        Self { verdict, detail: figure.clone(), figure, title: None }
+        Self { verdict, detail: figure.clone(), figure, title: None, culprits: Vec::new() }
     }
 
     pub(super) fn good(figure: impl Into<String>) -> Self {
@@ -243,6 +246,15 @@ impl Judged {
             )),
             _ => self,
         }
+    }
+
+    /// Adds culprits, if the verdict is bad.
+    #[must_use]
+    pub(super) fn blaming(mut self, culprits: impl IntoIterator<Item = Culprit>) -> Self {
+        if self.verdict == Verdict::Bad {
+            self.culprits.extend(culprits);
+        }
+        self
     }
 
     #[must_use]

@@ -43,6 +43,15 @@ pub(super) fn suspect(facts: Facts<'_>) -> Option<(&Session, f64)> {
 
 /// Sentence fragment that names the session that probably keeps the notification queue from shrinking.
 pub(super) fn queue_holder(facts: Facts<'_>) -> String {
+    let found = find_queue_holder(facts);
+    found.map_or_else(String::new, |(s, why)| format!(" · pid {} ({}) {why}", s.pid, s.application))
+}
+
+pub(super) fn queue_holder_pid(facts: Facts<'_>) -> Option<i32> {
+    find_queue_holder(facts).map(|(session, _)| session.pid)
+}
+
+fn find_queue_holder(facts: Facts<'_>) -> Option<(&Session, String)> {
     let deaf = not_reading(facts).next().map(|s| (s, "doesn't read".to_owned()));
     let listener = || facts.longest_of(SessionMark::ProbableListener).filter(|(_, open)| *open > 1.0);
     let other = || {
@@ -53,6 +62,5 @@ pub(super) fn queue_holder(facts: Facts<'_>) -> String {
         let (session, open) = listener().or_else(other)?;
         Some((session, format!("may be a listener, in a transaction for {}", age(open))))
     };
-    let found = deaf.or_else(in_transaction);
-    found.map_or_else(String::new, |(s, why)| format!(" · pid {} ({}) {why}", s.pid, s.application))
+    deaf.or_else(in_transaction)
 }

@@ -3,6 +3,7 @@
 mod alerts;
 pub mod check;
 mod connections;
+mod culprit;
 mod facts;
 pub mod figures;
 mod finding;
@@ -20,6 +21,7 @@ mod tracker;
 pub mod why_job_waits;
 
 pub use alerts::{Change, Phase, QueueAlerts, State};
+pub(crate) use culprit::Culprit;
 pub use facts::Facts;
 pub use finding::{Finding, Judged, Level, Verdict};
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};

@@ -132,7 +132,9 @@ fn reading<T: Serialize>(r: &Reading<T>) -> Value {
         out["at"] = json!(at);
     }
     if let Some(trouble) = r.trouble() {
-        out["reason"] = json!(trouble.to_string());
+        // Programs compare the reason with this word.
+        let is_missing = *trouble == crate::model::Trouble::Missing;
+        out["reason"] = if is_missing { json!("missing") } else { json!(trouble.to_string()) };
     }
     out
 }

@@ -52,7 +52,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
             ("running", n(&s.counts.running), "expired", n(&s.counts.expired)),
             ("failed", n(&s.counts.failed), "workers alive", figure(&alive, |n| count(*n as u64))),
             (
-                "queue usage",
+                "NOTIFY queue",
                 figure(&s.vitals.queue_usage, |u| percent(*u)),
                 "claim success",
                 share(&s.vitals.claim_success),

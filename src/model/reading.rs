@@ -61,7 +61,7 @@ impl fmt::Display for Trouble {
             Self::NoPrivilege => f.write_str("no privilege"),
             Self::TimedOut => f.write_str("timed out"),
             Self::Locked => f.write_str("locked"),
-            Self::Missing => f.write_str("missing"),
+            Self::Missing => f.write_str("a table, column or function is missing"),
             Self::NotApplicable(why) => f.write_str(why),
             Self::Disconnected => f.write_str("disconnected"),
             Self::Failed { sqlstate: Some(code), text } => write!(f, "{code} {text}"),

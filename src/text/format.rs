@@ -28,9 +28,9 @@ pub fn millis(ms: Option<f64>) -> String {
 pub fn ago(seconds: f64) -> String {
     let s = if seconds.is_finite() { seconds.max(0.0) as u64 } else { return "never".to_owned() };
     match s {
-        0..=99 => format!("{s}s ago"),
-        100..=5_999 => format!("{}m ago", s / 60),
-        6_000..=172_799 => format!("{}h ago", s / 3600),
+        0..=59 => format!("{s}s ago"),
+        60..=3_599 => format!("{}m ago", s / 60),
+        3_600..=172_799 => format!("{}h ago", s / 3600),
         _ => format!("{}d ago", s / 86_400),
     }
 }

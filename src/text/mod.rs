@@ -2,6 +2,7 @@
 //!
 //! All text from a database goes through [`clean()`] once, as soon as it's read.
 
+mod apart;
 mod clean;
 mod encoding;
 pub(crate) mod error;
@@ -12,6 +13,7 @@ mod statement;
 mod time;
 mod width;
 
+pub(crate) use apart::fit_apart;
 pub use clean::{clean, clean_block};
 pub(crate) use encoding::{BYTE_ORDER_MARK, IS_UTF16, decode, is_utf16};
 pub(crate) use format::job_name;

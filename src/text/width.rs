@@ -88,6 +88,10 @@ pub fn wrap(text: &str, cells: usize) -> Vec<String> {
                 out.push(std::mem::take(&mut row));
             }
             row.push_str(&indent);
+            if width(&row) + width(word) <= cells {
+                row.push_str(word);
+                continue;
+            }
             for g in word.graphemes(true) {
                 if width(&row) + width(g) > cells && !row.is_empty() {
                     out.push(std::mem::take(&mut row));

@@ -8,10 +8,11 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 
 use super::paint::{self, Piece, level_symbol, pieces_width, shorten_middle};
-use super::state::{Msg, Playing, QueueState, Screen};
+use super::state::{Msg, Playing, QueueState, Screen, VerdictText};
 use super::widgets::reading::whole_seconds;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding};
+use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Level, is_server_wide};
 use crate::model::{Embedded, ListenState, Role as ServerRole, Server};
 use crate::text::{age, ago, counted, width};
@@ -286,14 +287,20 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
 }
 
-/// Draws the verdict: whether work is getting done, and if not, why.
-pub(super) fn draw_headline(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let d = ui.app.diagnosis(ui.now);
+/// Draws the verdict from row `y` of the terminal: whether work is getting done, and if not, why. Returns its height.
+pub(super) fn draw_headline(ui: Ui<'_>, buf: &mut Buffer, area: Rect, y: u16, d: &Diagnosis) -> u16 {
     let mut style = ui.style(Role::for_level(d.level));
     if d.level >= Level::Warn {
         style = style.add_modifier(Modifier::REVERSED);
     }
+    let size = (area.width, area.height);
+    let text = VerdictText::new(d, size);
     let headline = format!(" {} {} ", level_symbol(d.level), d.headline);
-    let pieces = [(headline, style), ui.piece(format!(" {}", d.detail), Role::Text)];
-    paint::draw_line(buf, area.x, area.y, area.width, &pieces);
+    let pieces = [(headline, style), ui.piece(format!(" {}", text.beside), Role::Text)];
+    paint::draw_line(buf, area.x, area.y + y, area.width, &pieces);
+    let (x, cells) = (area.x + VerdictText::INDENT, area.width - VerdictText::INDENT);
+    for (y, line) in (area.y + y + 1..).zip(&text.below) {
+        paint::draw_text(buf, x, y, cells, line, ui.style(Role::Text));
+    }
+    text.rows().max(ui.app.verdict_rows(size))
 }

@@ -5,11 +5,12 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Msg, Screen, can_work_here, start_operation};
+use super::state::{Aim, Msg, PANE_FROM, Screen, aim_of, can_work_here, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Scope};
-use crate::diagnosis::find;
+use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::{Finding, Judged, find};
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
 
@@ -45,59 +46,89 @@ fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, 
     paint::draw_line(buf, area.x, area.y, area.width, &pieces);
 }
 
-/// Draws the keys for the worst problem's runbook steps, and returns whether there are any. A key that works on another
-/// screen is prefixed with that screen's key: `5 K end session`.
-pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
-    let found = find(ui.app.diagnosis(ui.now).name);
-    let resume: &[Action] = match ui.app.selected_pause().filter(|pause| !pause.is_read_only) {
-        None => &[],
-        Some(_) if ui.app.offers(Scope::Types) => &[Action::Pause],
-        Some(_) => &[Action::Show(Screen::Jobs), Action::Pause],
-    };
-    let about_tables = table_hint(ui);
-    if found.is_none() && resume.is_empty() {
-        let has_hint = about_tables.is_some();
-        about_tables
-            .into_iter()
-            .for_each(|hint| draw_hints(ui, buf, area, vec![ui.piece("   ", Role::Text)], vec![hint]));
-        return has_hint;
+/// Draws the keys for the worst problem's runbook steps, and returns whether there are any.
+pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect, diagnosis: &Diagnosis) -> bool {
+    let found = find(diagnosis.name).map(|(_, finding)| finding);
+    let judged = found.zip(ui.app.finding_facts(ui.now)).map(|(finding, facts)| finding.judge(facts));
+    let mut hints = found
+        .zip(judged.as_ref())
+        .map_or_else(Vec::new, |(finding, judged)| step_hints(ui, finding, judged));
+    let resume = resume_hint(ui, judged.as_ref());
+    let has_steps = found.is_some() || resume.is_some();
+    if let Some(hint) = resume {
+        hints.retain(|other| other.binding != hint.binding);
+        hints.push(Hint { rank: hints.len() as u8 + 1, ..hint });
     }
-    let actions = found.iter().flat_map(|(_, finding)| finding.actions()).chain(resume.iter().copied());
-    let mut hints: Vec<Hint<'_>> = Vec::new();
-    let mut screen: Option<&Binding> = None;
-    let actions = actions.filter(|action| would_help(ui, *action));
-    for binding in actions.filter_map(|action| ui.app.keys().binding(action)) {
-        let keys = ui.app.keys().key_text(binding.action);
-        let word = if binding.action == Action::Pause { "resume" } else { binding.short };
-        let hint = Hint { binding, keys, word, rank: hints.len() as u8 + 1 };
-        if let Action::Show(shown) = binding.action {
-            screen = Some(binding);
-            if shown != ui.app.screen() {
-                hints.push(hint);
-            }
-        } else if is_here(ui, binding) {
-            hints.push(hint);
-        } else if let Some(screen) = screen.filter(|_| is_allowed(ui, binding)) {
-            hints.retain(|h| h.binding != screen);
-            let keys = format!("{} {}", ui.app.keys().key_text(screen.action), hint.keys);
-            hints.push(Hint { binding: screen, keys, ..hint });
-        }
-    }
-    if let Some(hint) = about_tables {
+    if let Some(hint) = table_hint(ui) {
         hints.retain(|other| other.binding != hint.binding);
         hints.insert(0, hint);
     }
-    if let Some(binding) = ui.app.keys().binding(Action::Alerts) {
+    if let Some(binding) = ui.app.keys().binding(Action::Alerts).filter(|_| has_steps) {
         hints.retain(|h| h.binding != binding);
-        hints.push(Hint {
-            binding,
-            keys: ui.app.keys().key_text(Action::Alerts),
-            word: "all steps",
-            rank: 0,
-        });
+        let keys = ui.app.keys().key_text(Action::Alerts);
+        hints.push(Hint { binding, keys, word: "all steps", rank: 0 });
     }
-    draw_hints(ui, buf, area, vec![ui.piece("   ", Role::Text)], hints);
-    true
+    let has_hints = !hints.is_empty();
+    if has_hints {
+        draw_hints(ui, buf, area, vec![ui.piece("   ", Role::Text)], hints);
+    }
+    has_hints
+}
+
+/// A key that changes a row is offered only if the finding has a culprit. Unless the cursor is on the culprit, the key
+/// that selects it comes first: `5 K end session`.
+fn step_hints<'a>(ui: Ui<'a>, finding: &Finding, judged: &Judged) -> Vec<Hint<'a>> {
+    let mut hints: Vec<Hint<'_>> = Vec::new();
+    let mut screen: Option<(&Binding, Option<Aim>)> = None;
+    let actions = finding.actions().filter(|action| would_help(ui, *action));
+    for binding in actions.filter_map(|action| ui.app.keys().binding(action)) {
+        let keys = ui.app.keys().key_text(binding.action);
+        let hint = Hint { binding, keys, word: binding.short, rank: hints.len() as u8 + 1 };
+        if let Action::Show(shown) = binding.action {
+            let aim = aim_of(ui.app, judged, binding.action);
+            if shown != ui.app.screen() || aim.as_ref().is_some_and(|aim| !is_selected(ui, aim)) {
+                hints.push(hint);
+            }
+            screen = Some((binding, aim));
+            continue;
+        }
+        let aim = screen.as_ref().and_then(|(_, aim)| aim.as_ref());
+        let needs_row = binding.action.is_about_a_row();
+        if !is_allowed(ui, binding) || needs_row && aim.is_none() {
+            continue;
+        }
+        if is_here(ui, binding) && (!needs_row || aim.is_some_and(|aim| is_selected(ui, aim))) {
+            hints.push(hint);
+        } else if let Some((screen, _)) = screen {
+            hints.retain(|h| h.binding != screen || h.word != screen.short);
+            hints.push(after_key(ui, screen, hint));
+        }
+    }
+    hints
+}
+
+fn is_selected(ui: Ui<'_>, aim: &Aim) -> bool {
+    ui.app.list() == aim.list && ui.app.table(aim.list).selection.is_on(&aim.key)
+}
+
+/// Puts the key of `screen` in front of a hint. A click on the hint shows that screen.
+fn after_key<'a>(ui: Ui<'a>, screen: &'a Binding, hint: Hint<'a>) -> Hint<'a> {
+    let keys = format!("{} {}", ui.app.keys().key_text(screen.action), hint.keys);
+    Hint { binding: screen, keys, ..hint }
+}
+
+/// The keys that resume the selected type, if it's paused.
+fn resume_hint<'a>(ui: Ui<'a>, judged: Option<&Judged>) -> Option<Hint<'a>> {
+    ui.app.selected_pause().filter(|pause| !pause.is_read_only)?;
+    let binding = ui.app.keys().binding(Action::Pause).filter(|binding| is_allowed(ui, binding))?;
+    let hint = Hint { binding, keys: ui.app.keys().key_text(Action::Pause), word: "resume", rank: 1 };
+    if ui.app.offers(Scope::Types) {
+        return Some(hint);
+    }
+    // If the screen's key selects a culprit, the next key would pause that type.
+    let show = Action::Show(Screen::Jobs);
+    let has_culprit = judged.is_some_and(|judged| aim_of(ui.app, judged, show).is_some());
+    Some(after_key(ui, ui.app.keys().binding(show).filter(|_| !has_culprit)?, hint))
 }
 
 /// The key for a guessed table, or for another table that looks like a queue.
@@ -151,11 +182,15 @@ fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
 }
 
 /// Whether the footer shows the key.
-fn is_offered(ui: Ui<'_>, binding: &Binding) -> bool {
+fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
     let app = ui.app;
     let is_useful = match binding.action {
         // The Wake-ups screen has no list.
         Action::Filter | Action::Sort => app.screen() != Screen::WakeUps,
+        // A wide terminal shows the details anyway.
+        Action::Details => app.screen() != Screen::WakeUps && columns < PANE_FROM,
+        Action::Pause => app.list() != List::Leases && app.selected_type().is_some(),
+        Action::Payload => app.list() == List::Jobs,
         Action::NextList => {
             app.screen() == Screen::Overview || matches!(app.list(), List::Types | List::Causes)
         }
@@ -184,6 +219,12 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         Action::Job(JobAction::Retry) if ui.app.list() == List::Causes => {
             ("retry in batches", binding.rank)
         }
+        Action::Job(JobAction::Retry) if ui.app.list() == List::Types => ("retry failed", 6),
+        Action::Job(JobAction::Release) if ui.app.list() == List::Workers => {
+            ("release its jobs", binding.rank)
+        }
+        Action::Details if ui.app.list() == List::Causes => ("whole error", 1),
+        Action::Details if ui.app.screen() == Screen::Overview => (binding.short, 9),
         Action::RetryAll if ui.app.jobs_view().is_some_and(|view| view.query.cause.is_some()) => {
             ("retry in batches", binding.rank)
         }
@@ -210,7 +251,13 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         paint::draw_line(buf, area.x, area.y, area.width, &pieces);
         return;
     }
-    let hints = ui.app.keys().iter().filter(|b| is_offered(ui, b)).map(|b| footer_hint(ui, b)).collect();
+    let hints = ui
+        .app
+        .keys()
+        .iter()
+        .filter(|b| is_offered(ui, b, area.width))
+        .map(|b| footer_hint(ui, b))
+        .collect();
     let why = ui.app.read_only().map(|why| {
         let is_guess = ui.app.setup().read_only.is_none() && ui.app.facts().is_some_and(|f| f.is_guessed);
         let key = ui.app.keys().key_text(Action::Table);

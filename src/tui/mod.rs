@@ -4,6 +4,7 @@ mod click_areas;
 mod frame;
 mod hints;
 mod paint;
+mod panes;
 mod screens;
 pub mod screenshot;
 pub mod state;
@@ -67,7 +68,7 @@ fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {
         let (w, h) = SMALLEST;
         let text = format!("terminal too small ({}x{}, needs {w}x{h})", area.width, area.height);
         paint::draw_text(buf, area.x, area.y, area.width, &text, ui.style(Role::Warn));
-        return;
+        return theme.fill_background(buf);
     }
     screen(ui, buf, area);
     if let Some(dialog) = app.dialog() {
@@ -83,11 +84,13 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let row = |y: u16| Rect::new(area.x, area.y + y, area.width, 1);
     frame::draw_status(ui, buf, row(0));
     frame::draw_tabs(ui, buf, row(1));
-    frame::draw_headline(ui, buf, row(2));
-    let top = if hints::draw_steps(ui, buf, row(3)) { 4 } else { 3 };
+    let diagnosis = ui.app.diagnosis(ui.now);
+    let steps = 2 + frame::draw_headline(ui, buf, area, 2, &diagnosis);
+    let top = steps + u16::from(hints::draw_steps(ui, buf, row(steps), &diagnosis));
     hints::draw_footer(ui, buf, row(area.height - 1));
     let body = Rect::new(area.x, area.y + top, area.width, area.height - top - 1);
     let body = widgets::guide::draw(ui, buf, body);
+    let body = panes::draw_beside(ui, buf, body);
     match ui.app.screen() {
         Screen::Overview => screens::overview::draw(ui, buf, body),
         Screen::Jobs => screens::jobs::draw(ui, buf, body),

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
-use ratatui::style::{Color, Style};
+use ratatui::style::Style;
 use ratatui::widgets::{Block, BorderType, Clear, Padding, Widget};
 
 use super::{Role, Ui};
@@ -90,11 +90,12 @@ pub(super) fn draw_padded_panel(
     inner
 }
 
-/// Highlights the selected row. Coloured text keeps its colour; plain text gets the selection's foreground colour.
-pub(super) fn select(buf: &mut Buffer, row: Rect, style: Style) {
+/// Highlights the selected row. Coloured text keeps its colour if it can be read there.
+pub(super) fn select(ui: Ui<'_>, buf: &mut Buffer, row: Rect) {
+    let style = ui.style(Role::Selection);
     for at in row.intersection(buf.area).positions() {
         let cell = &mut buf[at];
-        let fg = if cell.fg == Color::Reset { style.fg } else { None };
+        let fg = style.fg.filter(|_| !ui.theme.keeps_when_selected(cell.fg));
         cell.set_style(Style { fg, ..style });
     }
 }

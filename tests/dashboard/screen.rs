@@ -204,7 +204,7 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     assert!(!text.contains("● listening"), "no false light:\n{text}");
     server.start_again().unwrap();
     screen.wait_for("● listening");
-    screen.wait("live again", |t| t.contains("oldest ready") && !t.contains("disconnected"));
+    screen.wait("live again", |t| t.contains("NOTIFY queue") && !t.contains("disconnected"));
     server.stop_only(Halt::Immediate).unwrap();
     screen.wait("the second loss", |t| !t.contains("● listening"));
     screen.press("q");
@@ -223,11 +223,11 @@ async fn a_locked_or_missing_table_is_reported_until_it_is_back() {
     client.batch_execute("begin; lock table pgwake.jobs in access exclusive mode").await.unwrap();
     screen.wait_for("locked");
     client.batch_execute("rollback").await.unwrap();
-    screen.wait("live again", |t| t.contains("oldest ready") && !t.contains("locked"));
+    screen.wait("live again", |t| t.contains("NOTIFY queue") && !t.contains("locked"));
     client.batch_execute("alter table pgwake.jobs rename to jobs_gone").await.unwrap();
     screen.wait_for("missing");
     client.batch_execute("alter table pgwake.jobs_gone rename to jobs").await.unwrap();
-    screen.wait("live again", |t| t.contains("oldest ready") && !t.contains("missing"));
+    screen.wait("live again", |t| t.contains("NOTIFY queue") && !t.contains("missing"));
 }
 
 /// What a terminal sends for a key.

@@ -114,6 +114,8 @@ fn missing_samples_raise_one_alert_that_resolves_when_they_return() {
     assert_eq!(update(&mut app, Msg::Tick, now_at(8.0)), []);
     press(&mut app, Key::Char('!'));
     assert!(text(&app, 9.0, 80, 24).contains("numbers are stale         firing"));
+    press(&mut app, Key::PageDown);
+    press(&mut app, Key::Enter);
     let shown = text(&app, 9.0, 80, 24);
     assert!(shown.contains("8.0s old") && shown.contains("no sample for 8.0s"), "{shown}");
     assert!(!shown.contains(" ok "), "of an old sample nothing is said to be ok\n{shown}");
@@ -142,7 +144,7 @@ fn enter_on_an_alert_in_the_log_opens_its_runbook_with_the_live_evidence() {
 fn the_list_opens_a_runbook_whose_keys_work_and_esc_goes_back() {
     let mut app = connected(setup());
     send(&mut app, 1.0, late(1, 75.0));
-    press(&mut app, Key::Char('!'));
+    update(&mut app, Msg::Key(Key::Char('!')), now_at(1.0));
     let (at, _) = find("oldest-ready").unwrap();
     assert_eq!(app.dialog(), Some(&Dialog::Alerts { at }), "it begins at the one that fires");
     for (width, height) in [(60, 18), (80, 24), (120, 36), (200, 60)] {
@@ -164,8 +166,10 @@ fn the_list_opens_a_runbook_whose_keys_work_and_esc_goes_back() {
 #[test]
 fn an_alert_that_cannot_be_checked_is_unknown_and_says_why() {
     let mut app = no_privilege();
-    press(&mut app, Key::Char('!'));
-    let shown = text(&app, END as f64, 120, 36);
+    for key in [Key::Char('!'), Key::End, Key::Enter] {
+        press(&mut app, key);
+    }
+    let shown = text(&app, END as f64, 120, 60);
     let row = shown.lines().find(|l| l.contains("claims return no jobs")).unwrap();
     assert!(row.contains("? claims") && row.contains("unknown  — no privilege"), "{row}");
     for c in ":runbook claims empty".chars() {
@@ -268,11 +272,7 @@ fn a_runbook_describes_its_problem_only_while_the_problem_exists() {
         Event::Sample(sample)
     };
     send(&mut app, 1.0, sample(1, false));
-    press(&mut app, Key::Char('!'));
-    for _ in 0..find("read-only").unwrap().0 {
-        press(&mut app, Key::Down);
-    }
-    press(&mut app, Key::Enter);
+    crate::view::keys(&mut app, ":runbook read only\n");
     let problem = "│ default_transaction_read_only is on";
     let shown = text(&app, 1.0, 120, 50);
     assert!(shown.contains("ok: writable") && !shown.contains(problem), "{shown}");

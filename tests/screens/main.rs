@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod alerts;
+mod culprits;
 mod diagnosis;
 mod evidence;
 #[path = "../support/fixtures.rs"]
@@ -11,9 +12,12 @@ mod incidents;
 mod mouse;
 mod operation;
 mod overview;
+mod panes;
 mod pictures;
 mod queues;
 mod series;
 mod sizes;
 mod tracker;
 mod update;
+mod view;
+mod wording;

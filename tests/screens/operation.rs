@@ -253,7 +253,8 @@ fn job_keys_work_in_a_job_opened_from_the_job_or_lease_list() {
 #[test]
 fn job_keys_do_nothing_when_no_job_is_selected() {
     for screen in "1234567".chars() {
-        for key in "axu".chars() {
+        // On a list of types, `a` is about the failed jobs of the selected type.
+        for key in if screen <= '2' { "xu" } else { "axu" }.chars() {
             let mut app = busy();
             let sent = keys(&mut app, &format!("{screen}{key}"));
             assert!(sent.iter().all(|intent| matches!(intent, Intent::Watch { .. })), "{sent:?}");

@@ -49,17 +49,17 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
 #[test]
 fn without_a_problem_there_is_no_line_of_keys() {
     let shown = rows(&calm(), 120, END as f64);
-    assert!(shown[2].starts_with(" ✔ healthy") && shown[3].contains("oldest ready"), "{}", shown[3]);
+    assert!(shown[2].starts_with(" ✔ healthy") && shown[3].contains("no job waits"), "{}", shown[3]);
 }
 
 #[test]
 fn ticks_disappear_as_soon_as_the_connection_is_lost() {
     let mut app = calm();
-    assert!(rows(&app, 120, END as f64)[3].contains("✔ oldest ready"));
+    assert!(rows(&app, 120, END as f64)[3].contains("✔ no job waits"));
     let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
     send(&mut app, END as f64 + 0.1, Event::Link(Link::Down(loss)));
     let shown = rows(&app, 120, END as f64 + 0.2);
-    assert!(shown[3].contains("? oldest ready") && !shown[3].contains('✔'), "{}", shown[3]);
+    assert!(shown[3].contains("? no job waits") && !shown[3].contains('✔'), "{}", shown[3]);
 }
 
 #[test]
@@ -85,8 +85,8 @@ fn a_vital_sign_beyond_its_limit_is_never_healthy() {
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
     assert!(shown[2].starts_with(" ▲ claims return no jobs"), "{}", shown[2]);
-    assert!(shown[4].contains("▲ claim success 58.9% < 90%"), "{}", shown[4]);
-    assert!(shown[4].contains("✔ oldest ready none ≤ 60s"), "{}", shown[4]);
+    assert!(shown[4].contains("▲ claim success 58.9% (needs 90%)"), "{}", shown[4]);
+    assert!(shown[4].contains("✔ no job waits"), "{}", shown[4]);
 }
 
 #[test]

@@ -402,7 +402,8 @@ fn every_screen_keeps_its_cursor_and_its_scroll() {
     keys(&mut app, "4jj5j");
     keys(&mut app, "3");
     assert_eq!(app.table(List::Leases).selection.key().cloned(), key);
-    keys(&mut app, "4");
+    // The verdict offers `4`, which selects its culprit. The arrow keys leave the cursor where it is.
+    press(&mut app, Key::Right);
     assert_eq!(app.table(List::Workers).selection.row(), 2);
 }
 

@@ -1,6 +1,6 @@
 //! Workers try to claim ready jobs and get none.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{Reading, SessionMark};
 use crate::text::{age, percent};
 
@@ -17,7 +17,9 @@ fn judge(facts: Facts<'_>) -> Judged {
             facts.waiting()
         ));
     }
-    let suspect = facts.longest_of(SessionMark::LongTransaction).map_or_else(String::new, |(s, open)| {
+    let longest = facts.longest_of(SessionMark::LongTransaction);
+    let judged = judged.blaming(longest.map(|(session, _)| Culprit::Session(session.pid)));
+    let suspect = longest.map_or_else(String::new, |(s, open)| {
         format!(" · perhaps because of pid {}, in a transaction for {}", s.pid, age(open))
     });
     judged.because(format!("only {success} of the claims got jobs{suspect} · {}", facts.waiting()))

@@ -1,6 +1,6 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::diagnosis::series::TREND_SPAN;
 use crate::model::{Attempts, Outcomes};
 use crate::text::{age, count, counted, rate};
@@ -50,7 +50,12 @@ fn by_table(facts: Facts<'_>, attempts: &Attempts) -> Option<Judged> {
     };
     let waiting = if facts.oldest() > 0.0 { format!(" · {}", facts.waiting()) } else { String::new() };
     let figure = whose.filter(|name| !name.is_empty()).unwrap_or("all types");
-    Some(Judged::bad(figure).because(format!("{text}{others}{waiting}")))
+    let job_type = whose.or(only_type).map(str::to_owned);
+    let most = attempts.types.iter().max_by_key(|of| of.outcomes.last_minute.failed);
+    let of_type = job_type.clone().or_else(|| most.map(|of| of.job_type.clone())).map(Culprit::Type);
+    let culprits =
+        of_type.into_iter().chain([Culprit::Failures { job_type, error: outcomes.error.clone() }]);
+    Some(Judged::bad(figure).blaming(culprits).because(format!("{text}{others}{waiting}")))
 }
 
 /// The finding for one type.
@@ -97,7 +102,7 @@ fn sentence(attempts: &Attempts, job_type: Option<&str>, of: &Outcomes) -> Optio
         }
         Failures::Most => {
             let all = count(failed + of.last_minute.succeeded);
-            format!("most {kind}jobs fail, {} of the last {all}{error}{retrying}", count(failed))
+            format!("most {kind}jobs fail, {} of the last {all} attempts{error}{retrying}", count(failed))
         }
         Failures::Repeated => {
             format!(
@@ -114,5 +119,8 @@ fn by_reports(facts: Facts<'_>) -> Option<Judged> {
     let failed = rates.failed.filter(|failed| failed * TREND_SPAN.as_secs_f64() >= JOBS as f64)?;
     // A worker that doesn't report might be succeeding.
     let all_report = facts.sample.holders.current()?.iter().all(|holder| holder.heartbeat.is_some());
-    all_report.then(|| Judged::bad("all types").because(format!("every job fails, {}", rate(failed))))
+    let culprit = Culprit::Failures { job_type: None, error: None };
+    all_report.then(|| {
+        Judged::bad("all types").blaming([culprit]).because(format!("every job fails, {}", rate(failed)))
+    })
 }

@@ -37,7 +37,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !grows {
         return Judged::good("no");
     }
-    Judged::bad(rate(growth)).because(format!(
+    Judged::bad(rate(growth)).blaming(facts.worst_type(|of| of.jobs as f64)).because(format!(
         "{} · {} in · {} done, grows by {}",
         facts.waiting(),
         rate(arrived),

@@ -1,6 +1,6 @@
 //! A job is started again and again, and never ends.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::Repeater;
 use crate::text::{count, counted};
 
@@ -23,7 +23,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let kind = if first.job_type.is_empty() { String::new() } else { format!(" ({})", first.job_type) };
     let error = first.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
-    Judged::bad(counted(repeats.jobs, "job")).because(format!(
+    let culprit = Culprit::Type(first.job_type.clone());
+    Judged::bad(counted(repeats.jobs, "job")).blaming([culprit]).because(format!(
         "job {}{kind} {}{error}{others}",
         first.id,
         describe(first.attempts, first.lost_runs)

@@ -1,6 +1,6 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::Lease;
 use crate::text::{age, counted};
 
@@ -31,7 +31,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         0 => String::new(),
         others => format!(" · and {}", counted(others as u64, "other job")),
     };
-    Judged::bad(counted(long.len() as u64, "job")).because(format!(
+    Judged::bad(counted(long.len() as u64, "job")).blaming(Culprit::of_lease(lease)).because(format!(
         "job {} has been locked for {} by {}{}{others}",
         lease.id,
         age(*held_s),

@@ -1,6 +1,6 @@
 //! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{Blocked, Obstacle};
 use crate::text::{age, count, counted};
 
@@ -28,7 +28,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         others => format!(" · {} more behind other keys", count(others)),
     };
     let verb = if first.jobs == 1 { "waits" } else { "wait" };
-    Judged::bad(jobs.clone()).because(format!("{jobs} {verb} for {}{others}", describe(facts, &first.by)))
+    let (job, worker) = (first.by.job.clone(), first.by.worker.clone());
+    let culprits = job.map(Culprit::Lease).into_iter().chain(worker.map(Culprit::Worker));
+    Judged::bad(jobs.clone())
+        .blaming(culprits)
+        .because(format!("{jobs} {verb} for {}{others}", describe(facts, &first.by)))
 }
 
 fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {

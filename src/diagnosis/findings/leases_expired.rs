@@ -1,6 +1,6 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::Rescuer;
 use crate::text::{ago, counted};
 
@@ -21,17 +21,20 @@ fn judge(facts: Facts<'_>) -> Judged {
     if first.is_none() || *expired == 0 || is_by_claim && is_claimed_soon || is_freed_soon {
         return Judged::good(figure);
     }
+    let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
+    let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
-        return Judged::bad(figure).because(detail);
+        return Judged::bad(figure).blaming(culprits).because(detail);
     }
     let holders = s.holders.current().into_iter().flatten();
     let holder = holders.filter(|h| h.expired > 0).max_by_key(|h| h.expired);
+    let named = holder.map(|h| Culprit::Worker(h.name.clone()));
     let holder = holder.map_or_else(String::new, |h| match h.heartbeat {
         Some(at) => format!(" · {} was last seen {}", h.name, ago((s.taken_at - at).as_seconds_f64())),
         None => format!(" · {} doesn't report", h.name),
     });
-    Judged::bad(figure.clone()).because(format!(
+    Judged::bad(figure.clone()).blaming(named.into_iter().chain(culprits)).because(format!(
         "{figure}, the first expired {}, and no worker has claimed its job{holder}",
         ago(overdue)
     ))

@@ -1,6 +1,6 @@
 //! A listener doesn't read what the server sends, and keeps the notification queue from shrinking.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::diagnosis::listeners;
 use crate::text::count;
 
@@ -15,6 +15,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     match all.first() {
         None => Judged::good("0").unless_hidden(facts),
         Some(s) => Judged::bad(count(all.len() as u64))
+            .blaming([Culprit::Session(s.pid)])
             .because(format!("pid {} ({}) doesn't read what the server sends", s.pid, s.application)),
     }
 }

@@ -1,6 +1,6 @@
 //! A listening session has a transaction open, so the notification queue can't shrink.
 
-use super::{Facts, Judged, Lasts, Verdict, finding};
+use super::{Culprit, Facts, Judged, Lasts, Verdict, finding};
 use crate::diagnosis::listeners;
 use crate::model::{Session, SessionMark};
 use crate::text::age;
@@ -24,13 +24,13 @@ fn judge(facts: Facts<'_>) -> Judged {
         && let Some((s, open)) = listeners::suspect(facts)
     {
         let open = age(open);
-        return Judged::bad(open.clone()).because(format!(
+        return Judged::bad(open.clone()).blaming([Culprit::Session(s.pid)]).because(format!(
             "pid {} ({}) has had a transaction open for {open}, and may be a listener: notifications pile up",
             s.pid, s.application
         ));
     }
     match p99 {
-        Some(s) => judged.because(format!(
+        Some(s) => judged.blaming([Culprit::Session(s.pid)]).because(format!(
             "pid {} ({}), probably a listener, has had a transaction open for {}",
             s.pid,
             s.application,

@@ -1,5 +1,6 @@
 //! All findings, one file each, with the runbook beside it.
 
+use super::culprit::Culprit;
 use super::facts::Facts;
 use super::finding::{Finding, Judged, Lasts, Verdict, finding};
 pub use notify_lock::describe_notify_lock;

@@ -13,5 +13,6 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(first) = held.unclaimable.first() else { return Judged::good("none") };
     let jobs = counted(held.unclaimable.iter().map(|group| group.jobs).sum(), "ready job");
     Judged::bad(jobs.clone())
+        .blaming(facts.latest_type())
         .because(format!("{jobs} will never start · job {}: {}", first.example, first.why))
 }

@@ -1,6 +1,6 @@
 //! Jobs are due, and nobody works on them.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{LibraryWorker, Trouble};
 use crate::text::{age, ago, count, counted};
 
@@ -44,6 +44,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good("none reports, but jobs are worked on");
     }
     let last = s.workers.current().into_iter().flatten().max_by_key(|w| w.seen_at);
+    let culprit = last.map(|w| Culprit::Worker(w.name.clone()));
     let last = last.map_or_else(
         || "none was started, or all have ended".to_owned(),
         |w| format!("{} was last seen {}", w.name, ago((s.taken_at - w.seen_at).as_seconds_f64())),
@@ -52,7 +53,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(0) => format!("{} expired", counted(due, "lease")),
         _ => facts.waiting(),
     };
-    Judged::bad(format!("{} due", count(due))).because(format!("{what} · {last}"))
+    Judged::bad(format!("{} due", count(due))).blaming(culprit).because(format!("{what} · {last}"))
 }
 
 /// Whether workers without heartbeats are finishing jobs. The rate is derived from counts, so a low rate may be noise.
@@ -83,11 +84,12 @@ fn judge_others(facts: Facts<'_>, figure: &str) -> Judged {
     let last = recorded.iter().flatten().max_by_key(|worker| worker.seen_at).copied();
     let live = facts.live_library_workers();
     if live.as_ref().is_some_and(Vec::is_empty) && is_deserted(facts, last) {
+        let culprit = last.map(|w| Culprit::Worker(w.name.clone()));
         let last = last.map_or_else(
             || "none is registered".to_owned(),
             |w| format!("{} was last seen {}", w.name, ago(w.silent_s(facts.sample.taken_at))),
         );
-        return Judged::bad(figure).because(format!("{} · {last}", facts.waiting()));
+        return Judged::bad(figure).blaming(culprit).because(format!("{} · {last}", facts.waiting()));
     }
     let Some(why) = why_probably(facts) else {
         return Judged::good(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::Lease;
 use crate::text::{age, counted};
 
@@ -52,9 +52,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let waits_long = facts.usual_pause().is_none_or(|pause| facts.oldest_free() > pause * 2.0 + 2.0);
     let is_waiting = s.counts.ready.current().is_some_and(|ready| *ready > 0) && waits_long;
     let figure = counted(running, "job");
-    Judged::bad_if(running > 0 && is_waiting && stands_still, figure.clone()).because(format!(
-        "{figure} running, none finished for {} · {}",
-        age(still),
-        facts.waiting()
-    ))
+    let longest = leases.iter().filter(|lease| lease.since.is_some()).min_by_key(|lease| lease.since);
+    let culprits = longest.into_iter().flat_map(Culprit::of_lease);
+    Judged::bad_if(running > 0 && is_waiting && stands_still, figure.clone())
+        .blaming(culprits)
+        .because(format!("{figure} running, none finished for {} · {}", age(still), facts.waiting()))
 }

@@ -1,6 +1,6 @@
 //! Commits that send a wake-up are waiting for the NOTIFY commit lock, which serializes them.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{NotifyLock, locker_name};
 use crate::text::{age, count};
 
@@ -10,6 +10,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.notify_lock;
     let Some(lock) = reading.current() else { return Judged::unread(reading) };
     Judged::bad_if(lock.is_stuck(), format!("{} waiting", count(lock.waiters)))
+        .blaming(lock.holder.map(Culprit::Session))
         .because(describe_notify_lock(lock))
 }
 

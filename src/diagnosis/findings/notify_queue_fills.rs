@@ -1,7 +1,7 @@
 //! The server's notification queue is filling up. When it's full, no commit with a wake-up succeeds.
 
-use super::{Facts, Judged, Lasts, finding};
-use crate::diagnosis::listeners::queue_holder;
+use super::{Culprit, Facts, Judged, Lasts, finding};
+use crate::diagnosis::listeners::{queue_holder, queue_holder_pid};
 use crate::text::{age, percent};
 
 finding!("notify-queue-fills", "notification queue fills", Critical, Lasts::Value, figure: "queue_usage");
@@ -16,5 +16,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         _ => "when it's full, producers can't commit".to_owned(),
     };
     let figure = judged.figure.clone();
-    judged.because(format!("{figure} in use{} · {end}", queue_holder(facts)))
+    judged
+        .blaming(queue_holder_pid(facts).map(Culprit::Session))
+        .because(format!("{figure} in use{} · {end}", queue_holder(facts)))
 }

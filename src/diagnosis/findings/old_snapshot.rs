@@ -1,6 +1,6 @@
 //! A transaction, replication slot or standby holds back VACUUM, so every read of the queue has to skip dead rows.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::VacuumBlockerKind;
 use crate::text::{age, millis};
 
@@ -14,7 +14,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     // For a standby, `seconds` is the replication lag, not a transaction's age.
     let open = old.blocker.seconds.filter(|_| old.blocker.kind != VacuumBlockerKind::Standby);
     let lasted = open.map_or_else(String::new, |s| format!(", open for {}", age(s)));
-    Judged::bad(name.clone()).because(format!(
+    Judged::bad(name.clone()).blaming([Culprit::of_blocker(&old.blocker)]).because(format!(
         "{name}{lasted}, keeps dead rows, and finding the first job takes {}",
         millis(Some(old.read_ms))
     ))

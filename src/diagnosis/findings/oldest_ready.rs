@@ -19,7 +19,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         format!("{job_type} has waited {}, limit {} · ", age(late.seconds), age(late.limit_s))
     });
     let end = facts.forecast().map_or_else(String::new, |end| format!(" · catching up, {end}"));
-    judged.because(format!(
+    judged.blaming(facts.latest_type()).because(format!(
         "{of_type}{} · {} in, {} done{end}",
         facts.waiting(),
         known(facts.trend.now.arrived, &s.flow.arrived),

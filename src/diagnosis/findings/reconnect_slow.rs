@@ -7,4 +7,5 @@ finding!("reconnect-slow", "reconnecting is slow", Warn, Lasts::Value, figure: "
 
 fn judge(facts: Facts<'_>) -> Judged {
     Judged::above(&facts.sample.vitals.recovery_p95, facts.limits.recovery_p95_s, age)
+        .blaming(facts.worst_worker(|worker| worker.recovery.p95))
 }

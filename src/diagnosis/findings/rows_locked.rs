@@ -1,6 +1,6 @@
 //! Another transaction has locked the rows that workers would claim next.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{LockedRows, Trouble, locker_name};
 use crate::text::ago;
 
@@ -22,5 +22,5 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since} · {}", facts.waiting());
-    Judged::bad(name).because(text)
+    Judged::bad(name).blaming(Culprit::of_locker(locker.pid, locker.prepared.as_ref())).because(text)
 }

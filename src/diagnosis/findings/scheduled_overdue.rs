@@ -1,6 +1,6 @@
 //! Scheduled jobs are past their time, and the process that should make them ready hasn't.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::text::{age, ago, counted};
 
 finding!("scheduled-overdue", "scheduled jobs are overdue", Warn, Lasts::ConfirmedFact);
@@ -15,7 +15,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let jobs = format!("{}{}", if overdue.more { "≥" } else { "" }, counted(overdue.jobs, "job"));
     let late = age(overdue.longest_s);
+    let role = facts.sample.ways.mover.as_ref().and_then(|mover| mover.role.as_ref());
+    let processes = facts.sample.library_workers.current().into_iter().flatten();
+    let mover = processes.filter(|w| role.is_some() && w.role.as_ref() == role).max_by_key(|w| w.seen_at);
     Judged::bad(format!("{jobs}, {late}"))
+        .blaming(mover.map(|w| Culprit::Worker(w.name.clone())))
         .because(format!("{jobs} up to {late} late · {}", about_mover(facts)))
 }
 

@@ -1,6 +1,6 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{TableLock, Trouble, locker_name, session_name};
 use crate::text::age;
 
@@ -12,7 +12,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let locks = facts.sample.evidence.table_locks.current().map_or(&[][..], Vec::as_slice);
     if let Some(lock) = locks.iter().find(|lock| lock.lasts() || !is_read) {
         let locker = locker_name(lock.pid, lock.prepared.as_ref(), &lock.application);
-        return Judged::bad(locker.clone()).because(describe(facts, lock, &locker));
+        let culprit = Culprit::of_locker(lock.pid, lock.prepared.as_ref());
+        return Judged::bad(locker.clone()).blaming(culprit).because(describe(facts, lock, &locker));
     }
     match ready.trouble() {
         Some(Trouble::Locked) => Judged::bad("locked")

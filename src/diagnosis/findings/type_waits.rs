@@ -1,6 +1,6 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::TypeCount;
 use crate::text::{age, count, counted};
 
@@ -26,7 +26,8 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good("none");
     };
     let waited = age(oldest(first));
-    Judged::bad(format!("{} for {waited}", first.job_type)).because(format!(
+    let culprit = Culprit::Type(first.job_type.clone());
+    Judged::bad(format!("{} for {waited}", first.job_type)).blaming([culprit]).because(format!(
         "{} {} wait for up to {waited} · {reason}",
         count(first.jobs),
         first.job_type

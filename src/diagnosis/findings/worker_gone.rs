@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::diagnosis::orphans::{Death, Held};
 use crate::model::Lease;
 use crate::text::counted;
@@ -32,7 +32,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         format!("its {jobs}")
     };
-    Judged::bad(jobs).because(format!("{}, and {whose} can't run {until}{others}", death.describe(name)))
+    let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
+    Judged::bad(jobs)
+        .blaming(culprits)
+        .because(format!("{}, and {whose} can't run {until}{others}", death.describe(name)))
 }
 
 /// The leases of each worker that is gone. Those of paused jobs hurt nobody.

@@ -1,6 +1,6 @@
 //! A worker sends heartbeats, but doesn't try to claim the jobs that are due.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{BudgetState, WorkerRow};
 
 finding!("worker-stuck", "a worker claims nothing", Warn, Lasts::Fact);
@@ -23,8 +23,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     let is_idle = |w: &WorkerRow| {
         w.idle_s.is_some_and(|idle| idle > longest) || w.types.is_empty() && facts.is_idle()
     };
-    let Some(stuck) = workers.iter().find(|w| is_idle(w) && may_claim(w)) else { return Judged::good("none") };
+    let Some(stuck) = workers.iter().find(|w| is_idle(w) && may_claim(w)) else {
+        return Judged::good("none");
+    };
     let name = &stuck.name;
     Judged::bad(name.clone())
+        .blaming([Culprit::Worker(name.clone())])
         .because(format!("{name} sends heartbeats, but claims no jobs · {}", facts.waiting()))
 }

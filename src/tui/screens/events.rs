@@ -49,7 +49,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     });
 }
 
-fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> {
+pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> {
     let (symbol, role) = tone_style(line.tone);
     let loud = matches!(line.tone, Tone::Warn | Tone::Bad);
     vec![

@@ -5,8 +5,8 @@ use ratatui::layout::{Constraint, Layout, Rect};
 
 use crate::config::keys::Action;
 use crate::diagnosis::why_job_waits::is_growing;
-use crate::model::{Backlog, Cause, JobRow, JobState, Reading, TableFacts, kind_within};
-use crate::text::{age, ago, attempts, bytes_count, count, counted, fit, millis, percent};
+use crate::model::{Backlog, Cause, JobRow, JobState, Quality, Reading, TableFacts, kind_within};
+use crate::text::{age, ago, attempts, bytes_count, count, counted, fit, fit_apart, millis, percent};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::Row;
@@ -20,7 +20,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         return draw_jobs(ui, buf, area, view);
     }
     // each panel gets the rows it needs; if both don't fit, the causes get at most half
-    let causes = (ui.app.causes().len() as u16 + 3).clamp(4, area.height / 2);
+    let causes = (ui.app.causes().len() as u16 + 3).min(area.height / 2).max(4);
     let types = (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes).max(5));
     let [types, causes] = Layout::vertical([Constraint::Length(types), Constraint::Min(0)]).areas(area);
     draw_types(ui, buf, types);
@@ -62,7 +62,14 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
         pieces.push(ui.piece(text, Role::Accent));
     }
     if let Some((seconds, is_old)) = backlog_age(ui) {
-        pieces.push(ui.piece(format!(" · {}", ago(seconds)), if is_old { Role::Warn } else { Role::Dim }));
+        let role = if is_old { Role::Warn } else { Role::Dim };
+        match ready_then_and_now(ui, b) {
+            Some((then, now)) => {
+                pieces.push(ui.piece(format!(" · {} ready {}", count(then), ago(seconds)), role));
+                pieces.push(ui.piece(format!(", {} now", count(now)), role));
+            }
+            None => pieces.push(ui.piece(format!(" · {}", ago(seconds)), role)),
+        }
     }
     if let Some(done) = b.done.value().filter(|done| done.seen > 0) {
         let text = format!(" · times of the last {} done", counted(done.seen, "job"));
@@ -75,6 +82,15 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     problems.extend(table_problems(b));
     pieces.extend(problems.into_iter().map(|text| ui.piece(format!(" · {text}"), Role::Warn)));
     pieces
+}
+
+/// The ready jobs of all types that aren't paused, and the newer count of the sample, if the two differ.
+fn ready_then_and_now(ui: Ui<'_>, b: &Backlog) -> Option<(u64, u64)> {
+    let types = b.ready.value().filter(|ready| !ready.more)?.types.iter();
+    let then = types.filter(|of| ui.app.pause_of(&of.job_type).is_none()).map(|of| of.jobs).sum();
+    let ready = &ui.app.sample()?.counts.ready;
+    let now = *ready.current().filter(|_| ready.quality() == Quality::Exact)?;
+    (then != now).then_some((then, now))
 }
 
 /// Jobs that can't be claimed, unknown states, and triggers that put rows into notifications.
@@ -177,7 +193,13 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         ui.app.sample().map(|s| &s.counts.failed).filter(|failed| failed.value().is_some())
     {
         let jobs = format_reading(ui, failed, |n| counted(*n, "job"));
-        title.push(ui.piece(format!(" · {}", jobs.value), jobs.role));
+        let how = if failed.value() == Some(&0) { "" } else { " for good" };
+        title.push(ui.piece(format!(" · {}{how}", jobs.value), jobs.role));
+    }
+    let all = ui.app.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |found| &found.causes);
+    let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
+    if retrying > 0 {
+        title.push(ui.piece(format!(" · {} to be retried", count(retrying)), Role::Text));
     }
     let cancelled = ui.app.sample().and_then(|s| s.counts.cancelled.as_ref());
     if let Some(cancelled) = cancelled.filter(|jobs| jobs.value().is_some_and(|n| *n > 0)) {
@@ -200,10 +222,10 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         _ => empty_list(causes, "no job has failed for good"),
     };
     let grid = Grid { list: List::Causes, columns: Cause::COLUMNS, rows: ui.app.causes(), empty };
-    grid.draw(ui, buf, inner, |cause, w| cause_row(ui, cause, w));
+    grid.draw(ui, buf, inner, |cause, w| cause_row(ui, cause, all, w));
 }
 
-fn cause_row(ui: Ui<'_>, cause: &Cause, w: &[usize]) -> Vec<Vec<Piece>> {
+fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
     let since = cause.first.map_or_else(|| "—".to_owned(), |at| ui.app.clock(at));
@@ -215,7 +237,7 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, w: &[usize]) -> Vec<Vec<Piece>> {
     let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
     vec![
         grid::right_cell(ui, &count(cause.all_jobs()), w[0], Role::Warn),
-        vec![ui.piece(fit(text, w[1]), Role::Text)],
+        vec![ui.piece(fit_apart(text, all.iter().map(|other| other.cause.as_str()), w[1]), Role::Text)],
         grid::text_cell(ui, &types, w[2], Role::Text),
         vec![ui.piece(since, Role::Dim)],
         vec![last],

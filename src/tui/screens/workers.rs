@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::leases::held_and_expired;
-use crate::model::{BudgetState, WorkerRow};
+use crate::model::{BudgetState, Trouble, WorkerRow};
 use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
@@ -28,6 +28,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             ("the library lists no worker, and no job is running".to_owned(), Role::Warn)
         }
         Some(s) => match (s.workers.value(), s.workers.trouble()) {
+            (None, Some(Trouble::Missing)) => {
+                ("— workers can't report: there is no table pgwake.workers".to_owned(), Role::Unknown)
+            }
             (None, Some(why)) if s.holders.is_current() => {
                 (format!("— {why}; no job is running"), Role::Unknown)
             }
@@ -67,6 +70,9 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     }
     match has_own_table {
         true => pieces.extend(title_note(ui, &s.library_workers)),
+        false if s.workers.trouble() == Some(&Trouble::Missing) => {
+            pieces.push(ui.piece(" · no table for their reports", Role::Dim));
+        }
         false => pieces.extend(title_note(ui, &s.workers)),
     }
     pieces
@@ -121,8 +127,8 @@ fn report_cells(ui: Ui<'_>, r: &WorkerRow, w: &[usize], role: Role) -> [Vec<Piec
     let slow = r.claim.p99.is_some_and(|ms| ms > limits.claim_p99_ms);
     let warn_if = |is: bool| if is && role == Role::Text { Role::Warn } else { role };
     let budget = match r.budget {
-        BudgetState::Waiting => ui.piece(r.budget.word().to_owned(), warn_if(true)),
-        other => ui.piece(other.word().to_owned(), Role::Dim),
+        BudgetState::Waiting => ui.piece("▲ yes", warn_if(true)),
+        BudgetState::Open | BudgetState::Renewed => ui.piece("no", Role::Dim),
     };
     let jobs = count(u64::try_from(r.counters.jobs_done).unwrap_or(0));
     let reconnects = count(u64::try_from(r.reconnects).unwrap_or(0));

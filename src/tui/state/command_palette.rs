@@ -244,7 +244,8 @@ mod tests {
     #[test]
     fn every_action_and_every_theme_is_found_by_its_name() {
         // scopes whose actions this test doesn't expect on the first screen
-        let elsewhere = [Scope::Replay, Scope::Types, Scope::Jobs, Scope::Sessions, Scope::WakeUps];
+        let elsewhere =
+            [Scope::Replay, Scope::Types, Scope::Jobs, Scope::OneJob, Scope::Sessions, Scope::WakeUps];
         let offered = |b: &&Binding| b.action != Action::Palette && !elsewhere.contains(&b.scope);
         for b in KEYS.iter().filter(offered) {
             let name = b.action.name().replace('-', " ");
@@ -276,7 +277,7 @@ mod tests {
         // not connected
         let p = palette();
         let refused: Vec<_> = p.entries.iter().filter(|e| e.refusal.is_some()).map(|e| &*e.name).collect();
-        assert_eq!(refused, ["worker", "release", "release expired", "pause", "wake"]);
+        assert_eq!(refused, ["worker", "release", "release expired", "pause", "retry", "wake"]);
     }
 
     #[test]

@@ -40,6 +40,10 @@ pub enum Dialog {
         top: usize,
     },
     Palette(Palette),
+    /// The details of the selected row.
+    Details {
+        top: usize,
+    },
     Worker(Box<WorkerLine>),
     Session(Box<SessionLine>),
     Job(Box<JobView>),
@@ -52,7 +56,7 @@ pub enum Dialog {
         intent: Option<Intent>,
     },
     Alerts {
-        /// Index of the selected alert.
+        /// Index of the selected alert, or `usize::MAX` for the row of the folded ones.
         at: usize,
     },
     Runbook {
@@ -95,7 +99,7 @@ impl Dialog {
     /// First visible row of a text that scrolls.
     pub(super) fn top(&mut self) -> Option<&mut usize> {
         match self {
-            Self::Help { top } | Self::Runbook { top, .. } => Some(top),
+            Self::Help { top } | Self::Details { top } | Self::Runbook { top, .. } => Some(top),
             Self::Job(view) => Some(&mut view.top),
             _ => None,
         }
@@ -104,7 +108,6 @@ impl Dialog {
     pub fn key(&mut self, key: Key, keys: &Keymap) -> Outcome {
         let is = |action| keys.binding(action).is_some_and(|b| b.keys.contains(&key));
         let position = match self {
-            Self::Alerts { at } => Some((at, FINDINGS.len() - 1)),
             Self::Menu { list, at, .. } if !matches!(key, Key::Char(c) if MENU_KEYS.contains(c)) => {
                 Some((at, list.len().saturating_sub(1)))
             }
@@ -120,7 +123,15 @@ impl Dialog {
             Self::Palette(palette) => palette.key(key),
             Self::Worker(line) if key == Key::Enter => Outcome::Run(Item::LeasesOf(line.name.clone())),
             Self::Worker(line) if is(Action::Copy) => Outcome::Copy("the worker's name", line.name.clone()),
+            Self::Worker(_) if is(Action::Job(JobAction::Release)) => Outcome::CloseAndHandle,
             Self::Worker(_) => close_on_any_leave(key),
+            Self::Details { .. } => match keys.lookup(key, |scope| scope != Scope::Replay) {
+                Some(Action::Details) => Outcome::Close,
+                Some(action) if action.is_about_a_row() || action == Action::Copy => {
+                    Outcome::CloseAndHandle
+                }
+                _ => close_on_any_leave(key),
+            },
             Self::Session(line) if is(Action::Copy) => match &line.held {
                 Held::Session(s) => Outcome::Copy("the pid", s.pid.to_string()),
                 Held::VacuumBlocker(p) => Outcome::Copy("the name", p.name.clone()),
@@ -136,7 +147,7 @@ impl Dialog {
             },
             Self::Help { .. } | Self::Session(_) | Self::Text { .. } => close_on_any_leave(key),
             Self::Alerts { at } => match key {
-                Key::Enter => {
+                Key::Enter if *at < FINDINGS.len() => {
                     *self = Self::Runbook { alert: *at, top: 0, listed: true };
                     Outcome::Stay
                 }
@@ -164,12 +175,14 @@ impl Dialog {
 }
 
 /// How many rows a key scrolls. The arrow keys work regardless of the keymap, because the mouse wheel sends them.
-fn distance(key: Key, keys: &Keymap) -> Option<isize> {
+pub(super) fn distance(key: Key, keys: &Keymap) -> Option<isize> {
     match (key, keys.lookup(key, |scope| scope == Scope::Everywhere)) {
         (Key::Up, _) | (_, Some(Action::Up)) => Some(-1),
         (Key::Down, _) | (_, Some(Action::Down)) => Some(1),
         (_, Some(Action::PageUp)) => Some(-10),
         (_, Some(Action::PageDown)) => Some(10),
+        (_, Some(Action::Top)) => Some(isize::MIN),
+        (_, Some(Action::Bottom)) => Some(isize::MAX),
         _ => None,
     }
 }
@@ -190,6 +203,7 @@ fn job_key(view: &mut JobView, key: Key, keys: &Keymap) -> Outcome {
             Outcome::Stay
         }
         Some(Action::Job(action)) => Outcome::OnJob(action),
+        Some(Action::Copy) => Outcome::Copy("the job's id", view.id.clone()),
         _ => close_on_any_leave(key),
     }
 }
@@ -198,18 +212,17 @@ fn job_key(view: &mut JobView, key: Key, keys: &Keymap) -> Outcome {
 fn runbook_key(alert: usize, key: Key, keys: &Keymap) -> Outcome {
     let action = keys.lookup(key, |scope| scope != Scope::Replay);
     let is_named = |action: &Action| FINDINGS[alert].actions().any(|named| named == *action);
+    let step = |action| Outcome::Run(Item::Step { alert, action });
     match action.filter(is_named) {
         // These actions need a selected row, so show a list instead. For a release, show the last screen that the
         // runbook mentions before the release step.
         Some(release @ Action::Job(JobAction::Release)) => {
             let before = FINDINGS[alert].actions().take_while(|action| *action != release);
             let list = before.filter(|action| matches!(action, Action::Show(_))).last();
-            Outcome::Run(Item::Action(list.unwrap_or(Action::Show(Screen::Leases))))
+            step(list.unwrap_or(Action::Show(Screen::Leases)))
         }
-        Some(Action::CancelQuery | Action::Terminate) => {
-            Outcome::Run(Item::Action(Action::Show(Screen::Sessions)))
-        }
-        Some(action) => Outcome::Run(Item::Action(action)),
+        Some(Action::CancelQuery | Action::Terminate) => step(Action::Show(Screen::Sessions)),
+        Some(action) => step(action),
         None => close_on_any_leave(key),
     }
 }

@@ -129,12 +129,15 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
                 return open_job(app, queue, found, false, now);
             }
         }
-        Event::Job(detail) => match &mut app.dialog {
-            Some(Dialog::Job(view)) if view.queue == detail.queue && view.id == detail.id => {
+        Event::Job(detail) => {
+            app.selected_job.answer(&detail);
+            if let Some(Dialog::Job(view)) = &mut app.dialog
+                && view.queue == detail.queue
+                && view.id == detail.id
+            {
                 view.answer(*detail);
             }
-            _ => {}
-        },
+        }
         _ => {}
     }
     None

@@ -108,12 +108,19 @@ impl App {
         self.table(List::Types).order.iter().filter_map(|i| self.types.get(*i)).collect()
     }
 
-    /// The job type under the cursor, or the type whose jobs are listed.
+    /// The job type of the selected row, or the type whose jobs are listed.
     pub fn selected_type(&self) -> Option<&TypeLine> {
-        let open = self.jobs.as_ref().filter(|_| self.list() == List::Jobs);
-        let selected = self.table(List::Types).selection.key().map(|key| &key.id);
-        let key = open.map_or(selected, |view| view.query.key.as_ref());
-        self.types.iter().find(|line| Some(&line.key) == key)
+        let with_key = |key: &String| self.types.iter().find(|line| line.key == *key);
+        let name = match self.list() {
+            List::Jobs => match self.jobs.as_ref()?.query.key.as_ref() {
+                Some(key) => return with_key(key),
+                None => &self.selected_job()?.job_type,
+            },
+            List::Causes => &self.selected_cause().filter(|cause| cause.types == 1)?.job_type,
+            List::Leases => &self.selected_lease()?.job_type,
+            _ => return with_key(&self.table(List::Types).selection.key()?.id),
+        };
+        self.types.iter().find(|line| line.job_type == *name)
     }
 
     /// The pause that applies to the selected job type.
@@ -166,11 +173,30 @@ impl App {
         self.selected(List::Sessions, &self.sessions)
     }
 
-    pub(super) fn selected_job(&self) -> Option<&JobRow> {
+    /// The selected row's index among all rows of its list, before they are filtered and sorted.
+    fn selected_index(&self, list: List) -> Option<usize> {
+        let table = self.table(list);
+        table.selection.key().and(table.order.get(table.selection.row()).copied())
+    }
+
+    pub(crate) fn selected_job(&self) -> Option<&JobRow> {
         self.selected(List::Jobs, self.jobs())
     }
 
-    pub(super) fn selected_event(&self) -> Option<&events::Line> {
+    pub(crate) fn selected_cause(&self) -> Option<&Cause> {
+        self.selected(List::Causes, self.causes())
+    }
+
+    pub(crate) fn selected_lease(&self) -> Option<&Lease> {
+        let lease = self.sample()?.leases.value()?.get(self.selected_index(List::Leases)?);
+        self.selected(List::Leases, lease)
+    }
+
+    pub(crate) fn selected_worker(&self) -> Option<&WorkerLine> {
+        self.worker_named(&self.table(List::Workers).selection.key()?.id)
+    }
+
+    pub(crate) fn selected_event(&self) -> Option<&events::Line> {
         self.selected(List::Events, self.world().log.newest())
     }
 

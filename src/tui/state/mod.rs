@@ -8,7 +8,10 @@
 //! ```
 
 mod actions;
+mod alert_list;
 pub mod command_palette;
+mod culprit;
+mod details;
 pub mod dialog;
 mod embedded_worker;
 pub mod events;
@@ -33,14 +36,19 @@ mod tables;
 mod time;
 pub mod timeline;
 mod update;
+mod verdict;
 mod world;
 
+pub(super) use alert_list::{AlertList, FOLD};
+pub(super) use culprit::{Aim, aim_of};
+pub(super) use details::PANE_FROM;
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
 pub use playback::Playing;
 pub use setup::{Setup, WorkerSetup};
 pub use time::Past;
 pub use update::update;
+pub(super) use verdict::VerdictText;
 pub use world::{QueueState, World};
 
 pub use crate::model::Screen;
@@ -132,6 +140,8 @@ pub struct App {
     pub theme: usize,
     /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,
+    verdict_room: verdict::Room,
+    selected_job: details::SelectedJob,
     quit: bool,
 }
 
@@ -211,10 +221,11 @@ impl App {
         match scope {
             Scope::Everywhere => true,
             Scope::Leases => matches!(self.screen, Screen::Overview | Screen::Leases | Screen::Workers),
-            Scope::Types => {
-                self.list() == List::Types || self.list() == List::Jobs && self.selected_type().is_some()
-            }
-            Scope::Jobs => matches!(self.list(), List::Jobs | List::Causes),
+            Scope::Types => matches!(self.list(), List::Types | List::Causes | List::Jobs | List::Leases),
+            Scope::Jobs => self.list() == List::Jobs,
+            Scope::Running => self.offers(Scope::Leases) || self.list() == List::Jobs,
+            Scope::Failed => matches!(self.list(), List::Types | List::Causes | List::Jobs),
+            Scope::OneJob => matches!(self.list(), List::Jobs | List::Leases),
             Scope::Sessions => self.screen == Screen::Sessions,
             Scope::WakeUps => self.screen == Screen::WakeUps,
             Scope::Demo => !self.setup.faults.is_empty(),
@@ -329,6 +340,10 @@ pub(super) fn change_filter(app: &mut App, change: impl FnOnce(&mut String)) {
     let filter = &mut app.table_mut(list).filter;
     change(filter);
     *filter = filter.chars().take(MAX_FILTER_CHARS).collect();
+    // a person who types a filter looks for another row
+    if app.typing {
+        app.table_mut(list).selection.release();
+    }
     arrange(app, list);
 }
 

@@ -38,7 +38,8 @@ pub(super) fn next_list(app: &mut App) {
     app.focus = match (app.list(), app.screen) {
         (List::Types, _) => List::Causes,
         (List::Causes, Screen::Overview) => List::Workers,
-        _ => List::Types,
+        (List::Causes, _) | (_, Screen::Overview) => List::Types,
+        _ => return,
     };
 }
 

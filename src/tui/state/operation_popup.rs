@@ -69,7 +69,7 @@ impl Popup {
         preview.typed_confirmation.as_ref().is_none_or(|(_, text)| *text == self.typed).then_some(preview)
     }
 
-    /// Tab completion for a partly typed confirmation text. Numbers aren't completed: they are short enough to type.
+    /// The rest of a partly typed confirmation text. Numbers aren't completed: they are short enough to type.
     pub fn completion(&self) -> Option<&str> {
         let (_, text) =
             self.preview.as_ref()?.typed_confirmation.as_ref().filter(|_| self.phase == Phase::Asking)?;
@@ -77,13 +77,13 @@ impl Popup {
         (!rest.is_empty() && Self::is_long(text)).then_some(rest)
     }
 
-    /// Whether Tab can complete this confirmation text.
+    /// Whether the right arrow can complete this confirmation text.
     pub fn is_long(text: &str) -> bool {
         text.parse::<u64>().is_err()
     }
 
     pub(super) fn key(&mut self, key: Key) -> Outcome {
-        if let Some(rest) = self.completion().filter(|_| key == Key::Tab).map(str::to_owned) {
+        if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {
             self.typed += &rest;
             return Outcome::Stay;
         }

@@ -12,6 +12,11 @@ pub enum Item {
     Queue(usize),
     LeasesOf(String),
     Job(String),
+    /// A key from the runbook of an alert. It selects that alert's culprit.
+    Step {
+        alert: usize,
+        action: Action,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq)]

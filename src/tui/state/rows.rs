@@ -108,12 +108,12 @@ impl Row for WorkerLine {
         Column { most: 6, ..fixed("held", 4, true, 0) }
             .by(|w| number(w.holder.as_ref().map_or(0.0, |h| h.held as f64))),
         fixed("expiry", EXPIRY, false, 1).by(|w| time(w.holder.as_ref()?.next_expiry?)),
-        fixed("success", 8, true, 0).by(|w| number(w.row.as_ref()?.counters.claim_success()?)),
-        fixed("jobs", 8, true, 1).by(|w| number(w.row.as_ref()?.counters.jobs_done as f64)),
+        fixed("claims ok", 9, true, 0).by(|w| number(w.row.as_ref()?.counters.claim_success()?)),
+        fixed("done", 8, true, 1).by(|w| number(w.row.as_ref()?.counters.jobs_done as f64)),
         fixed("wake p95", 9, true, 2).by(|w| number(w.row.as_ref()?.wake_latency.p95?)),
         fixed("claim p95", 10, true, 4).by(|w| number(w.row.as_ref()?.claim.p95?)),
         fixed("by timer", 8, true, 5).by(|w| number(w.row.as_ref()?.counters.fallback_share()?)),
-        fixed("budget", 8, false, 6),
+        fixed("throttled", 9, false, 6),
         fixed("reconnects", 11, true, 3).by(|w| number(w.row.as_ref()?.reconnects as f64)),
         growing("host", 10, 24, 7),
     ];

@@ -89,6 +89,21 @@ impl Selection {
         self.held = self.key.is_some();
     }
 
+    /// Puts the cursor on this item until it's released. While the item isn't listed, nothing is selected.
+    pub(crate) fn aim_at(&mut self, key: RowKey) {
+        *self = Self { key: Some(key), held: true, ..Self::default() };
+    }
+
+    /// Whether the cursor is on this item, or waits for it to be listed.
+    pub(crate) fn is_on(&self, key: &RowKey) -> bool {
+        self.key.as_ref() == Some(key)
+    }
+
+    /// Shows the list from its start, as far as the cursor allows.
+    pub(crate) fn scroll_to_start(&mut self) {
+        self.top = 0;
+    }
+
     pub fn release(&mut self) {
         self.held = false;
     }

@@ -41,8 +41,12 @@ impl SessionLine {
 fn blocker_key(p: &VacuumBlocker) -> RowKey {
     match (p.kind, p.pid) {
         (VacuumBlockerKind::Session, Some(pid)) => RowKey::new(pid),
-        _ => RowKey { id: p.name.clone(), token: format!("{:?}", p.kind) },
+        _ => key_without_session(p.kind, &p.name),
     }
+}
+
+pub(super) fn key_without_session(kind: VacuumBlockerKind, name: &str) -> RowKey {
+    RowKey { id: name.to_owned(), token: format!("{kind:?}") }
 }
 
 /// A snapshot older than this many transactions is marked, because dead rows pile up behind it.

@@ -15,7 +15,10 @@ pub fn fits_selected(app: &App, action: JobAction) -> bool {
     match app.list() {
         List::Jobs => app.selected_job().is_some_and(|j| action.applies_to(j.state)),
         List::Causes => action == JobAction::Retry,
-        List::Types => false,
+        List::Types => {
+            let failed = app.selected_type().and_then(|line| line.jobs[3]);
+            action == JobAction::Retry && failed.is_some_and(|jobs| jobs > 0)
+        }
         _ => true,
     }
 }
@@ -53,7 +56,7 @@ pub(super) fn on_job(
     open(app, Operation::Jobs { queue, action, which: Which::Job(id) })
 }
 
-/// Asks the user to confirm `action` on the selection: a job, a worker's leases, or all jobs that failed for one cause.
+/// Asks the user to confirm `action` on the selection: a job, a worker's leases, or the failed jobs of a type or cause.
 pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
     let selection = &app.table(app.list()).selection;
     let id = selection.key().map(|key| key.id.clone());
@@ -73,9 +76,13 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
             let only = JobMatch { cause: Some(id?), careful: true, ..JobMatch::default() };
             return open(app, Operation::Jobs { queue, action, which: Which::All(only) });
         }
-        List::Leases => {
-            app.selected(List::Leases, app.leases()).map(|l| (l.id.clone(), Some(JobState::Running)))
+        List::Types if action == JobAction::Retry => {
+            let type_title = app.selected_type()?.job_type.clone();
+            let queue = writable_queue(app, "retry", now)?;
+            let only = JobMatch { job_type: Some(id?), type_title, ..JobMatch::default() };
+            return open(app, Operation::Jobs { queue, action, which: Which::All(only) });
         }
+        List::Leases => app.selected_lease().map(|l| (l.id.clone(), Some(JobState::Running))),
         List::Jobs => app.selected_job().map(|j| (j.id.clone(), j.state)),
         _ => None,
     };
@@ -98,9 +105,6 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
 /// Asks the user to confirm `action` on all jobs that match the current list: expired leases, or failed jobs of a type
 /// or cause.
 pub(super) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
-    if app.list() == List::Causes && action == JobAction::Retry {
-        return on_selected(app, action, now);
-    }
     let queue = writable_queue(app, action.word(), now)?;
     let mut only = JobMatch::default();
     if action == JobAction::Release {
@@ -153,7 +157,12 @@ pub(super) fn on_type(app: &mut App, now: Now) -> Option<Intent> {
     let line = app.selected_type();
     let Some(mut job_type) = line.map(|line| line.named_queue.as_ref().unwrap_or(&line.job_type).clone())
     else {
-        notice(app, "no type is selected", now);
+        let has_several = app.list() == List::Causes && app.selected_cause().is_some_and(|c| c.types > 1);
+        let why = match has_several {
+            true => "several types fail for this cause; select one in the list of types",
+            false => "no type is selected",
+        };
+        notice(app, why, now);
         return None;
     };
     let pause = app.selected_pause().cloned();

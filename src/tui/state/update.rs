@@ -16,9 +16,9 @@ use super::outcome::{Item, Outcome};
 use super::queues::{announce_shown, follow_queues};
 use super::tables::{explain_table, on_table_event};
 use super::time::step_in_time;
-use super::{App, JobsView, Msg, QueueState, Screen, start_operation};
+use super::{AlertList, App, JobsView, Msg, QueueState, Screen};
+use super::{alert_list, culprit, details, start_operation, verdict};
 use crate::config::keys::{Action, Key};
-use crate::diagnosis::Phase;
 use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
 };
@@ -27,7 +27,19 @@ use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 /// Handles one message. The caller carries out the returned intents.
 pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     let was_watching = app.screen == Screen::WakeUps;
+    let changes_verdict = match &msg {
+        Msg::Event(event) => match &**event {
+            Event::Sample(sample) => app.queue().is_none_or(|queue| queue.name == sample.queue),
+            other => matches!(other, Event::Link(_)),
+        },
+        Msg::Tick => app.is_stale(now) || app.sample().is_none(),
+        other => matches!(other, Msg::Resize(..)),
+    };
     let mut intents = handle(app, msg, now);
+    if changes_verdict {
+        verdict::measure(app, now);
+    }
+    intents.extend(details::read_selected_job(app, now));
     let on = app.screen == Screen::WakeUps;
     if on != was_watching {
         intents.push(Intent::Watch { on });
@@ -185,6 +197,9 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
     if key == Key::Ctrl('c') {
         return quit(app);
     }
+    if alert_list::on_key(app, key, now) {
+        return None;
+    }
     if let Some(dialog) = &mut app.dialog {
         match dialog.key(key, &app.setup.keys) {
             Outcome::CloseAndHandle => app.dialog = None,
@@ -297,8 +312,15 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
 fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
     match action {
         Action::Quit => return quit(app),
-        Action::Show(screen) => show_screen(app, screen),
-        Action::Causes => (app.screen, app.focus, app.jobs) = (Screen::Jobs, List::Causes, None),
+        Action::Show(screen) => {
+            show_screen(app, screen);
+            culprit::select_for_verdict(app, action, now);
+        }
+        Action::Causes => {
+            (app.screen, app.focus, app.jobs) = (Screen::Jobs, List::Causes, None);
+            culprit::select_for_verdict(app, action, now);
+        }
+        Action::Details => details::open(app, now),
         Action::NextScreen => switch_screen(app, 1),
         Action::PreviousScreen => switch_screen(app, Screen::ALL.len() - 1),
         Action::Up => move_cursor(app, -1),
@@ -350,7 +372,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
                 super::navigation::show_queue(app, at);
                 notice(app, format!("switched to queue {name}, which has an alert"), now);
             }
-            app.dialog = Some(Dialog::Alerts { at: first_alert(app) });
+            app.dialog = Some(Dialog::Alerts { at: AlertList::new(app, now).first() });
         }
         Action::Play(play) => return Some(Intent::Play(play)),
         Action::Worker => return toggle_worker(app, now),
@@ -363,17 +385,14 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
     None
 }
 
-/// The alert to select initially: the first firing alert, or else the first pending alert.
-fn first_alert(app: &App) -> usize {
-    let states: Vec<Phase> =
-        app.queue().map(|q| q.alerts.all().map(|(_, s)| s.phase).collect()).unwrap_or_default();
-    let firing = states.iter().position(|p| p.is_firing());
-    firing.or_else(|| states.iter().position(|p| matches!(p, Phase::Pending { .. }))).unwrap_or(0)
-}
-
 fn run_item(app: &mut App, item: Item, now: Now) -> Option<Intent> {
     match item {
         Item::Action(action) => return on_action_key(app, action, now),
+        Item::Step { alert, action } => {
+            let intent = on_action_key(app, action, now);
+            culprit::select_for_alert(app, alert, action, now);
+            return intent;
+        }
         Item::Theme(at) => set_theme(app, at, now),
         Item::Queue(at) => super::navigation::show_queue(app, at),
         Item::LeasesOf(worker) => show_leases_of(app, worker),

@@ -52,7 +52,11 @@ pub(super) fn luminance((r, g, b): (u8, u8, u8)) -> f64 {
     0.2126 * part(r) + 0.7152 * part(g) + 0.0722 * part(b)
 }
 
-#[cfg(test)]
+/// Whether text in this colour can be made out at all. The built-in themes have more contrast than that.
+pub(super) fn is_legible(fg: Color, bg: Color) -> bool {
+    contrast(fg, bg).is_none_or(|contrast| contrast >= 3.0)
+}
+
 pub(super) fn contrast(a: Color, b: Color) -> Option<f64> {
     let (a, b) = (luminance(rgb(a)?), luminance(rgb(b)?));
     Some((a.max(b) + 0.05) / (a.min(b) + 0.05))

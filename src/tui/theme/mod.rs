@@ -14,7 +14,7 @@ use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Modifier, Style};
 
 pub(in crate::tui) use colour::rgb;
-use colour::{nearest, readable_on};
+use colour::{is_legible, nearest, readable_on};
 use file::File;
 
 #[derive(Debug, thiserror::Error)]
@@ -83,14 +83,36 @@ impl Theme {
             }
             styles[role as usize] = style;
         }
-        let background = file.background.as_ref().map(colour).transpose()?;
-        let filled = file.filled.unwrap_or(false);
-        if filled && background.is_none() {
+        let mut background = file.background.as_ref().map(colour).transpose()?;
+        if file.filled == Some(true) && background.is_none() {
             return Err(file.bad("`filled` needs a `background`"));
+        }
+        let text = styles[Role::Text as usize];
+        let text_colour = text.fg.filter(|fg| rgb(*fg).is_some());
+        let filled = file.filled.unwrap_or(text_colour.is_some() || text.bg.is_some());
+        // A background that's only inherited or meant for checking contrast may not suit the text.
+        if filled && file.filled.is_none() {
+            let suits = |ground: &Color| text_colour.is_none_or(|fg| is_legible(fg, *ground));
+            background = text.bg.or(background.filter(suits)).or(text_colour.map(readable_on));
         }
         // a theme without colours also disables the status line's colour
         let mono = styles.iter().all(|s| s.fg.is_none() && s.bg.is_none());
-        Ok(Self { name: file.name.clone(), styles, background, filled, ascii: false, mono })
+        let mut theme = Self { name: file.name.clone(), styles, background, filled, ascii: false, mono };
+        theme.pair_colours();
+        Ok(if filled { theme } else { theme.unfilled() })
+    }
+
+    /// Gives a text colour to every role with a background, and a background to a selection with a text colour. The
+    /// terminal's own colour for the other half could be anything.
+    fn pair_colours(&mut self) {
+        let ground = self.ground();
+        for style in &mut self.styles {
+            style.fg = style.fg.or(style.bg.filter(|bg| rgb(*bg).is_some()).map(readable_on));
+        }
+        let selection = &mut self.styles[Role::Selection as usize];
+        if let Some(fg) = selection.fg.filter(|fg| selection.bg.is_none() && rgb(*fg).is_some()) {
+            selection.bg = Some(if is_legible(fg, ground) { ground } else { readable_on(fg) });
+        }
     }
 
     /// Replaces colours with the `mono` theme's bold, dim, underlined and reversed text.
@@ -107,8 +129,13 @@ impl Theme {
         self
     }
 
-    /// Leaves the background to the terminal.
+    /// Leaves the background to the terminal, and with it the colour of plain text.
     pub fn unfilled(mut self) -> Self {
+        let text = self.style(Role::Text).fg;
+        for role in [Role::Text, Role::Title] {
+            let style = &mut self.styles[role as usize];
+            style.fg = style.fg.filter(|fg| style.bg.is_some() || Some(*fg) != text);
+        }
         self.filled = false;
         self
     }
@@ -149,10 +176,17 @@ impl Theme {
         self.background.filter(|_| self.filled)
     }
 
+    /// Whether text keeps this colour in a selected row. If not, it gets the selection's.
+    pub(super) fn keeps_when_selected(&self, fg: Color) -> bool {
+        let is_plain = fg == Color::Reset || Some(fg) == self.style(Role::Text).fg;
+        !is_plain && self.style(Role::Selection).bg.is_none_or(|bg| is_legible(fg, bg))
+    }
+
     /// Fills in the theme's background and text colour where none is set.
     pub(super) fn fill_background(&self, buf: &mut Buffer) {
         let Some(ground) = self.fill() else { return };
-        let text = self.style(Role::Text).fg.unwrap_or(Color::Reset);
+        let text = self.style(Role::Text).fg.filter(|fg| *fg != Color::Reset);
+        let text = text.or(rgb(ground).map(|_| readable_on(ground))).unwrap_or(Color::Reset);
         for cell in &mut buf.content {
             if cell.bg == Color::Reset {
                 cell.bg = ground;

@@ -4,36 +4,99 @@ use chrono::{DateTime, Utc};
 
 use super::reading::whole_seconds;
 use super::rows::{Rows, key_hints, push_wrapped, scroll};
-use crate::diagnosis::{FINDINGS, Facts, Finding, Judged, Phase, State, Verdict};
-use crate::text::{ago, fit, hang, width};
+use crate::diagnosis::{FINDINGS, Facts, Finding, Judged, Phase, State, Verdict, is_server_wide};
+use crate::text::{ago, counted, fit, hang, width, wrap};
 use crate::tui::paint::{Piece, level_symbol};
+use crate::tui::state::{AlertList, FOLD, QueueState};
 use crate::tui::{Role, Ui};
 
-/// Lists all alerts with their state and figure. `at` is the index of the selected alert.
+/// Rows for the evidence of the selected alert. They are always there, so that the frame doesn't jump.
+const EVIDENCE_ROWS: usize = 3;
+
+/// Lists the alerts with their state and figure. `at` is the index of the selected alert.
 pub(super) fn list(ui: Ui<'_>, at: usize, cells: usize, room: usize) -> Rows {
     let Some(queue) = ui.app.queue() else {
         return vec![vec![ui.piece("no data yet", Role::Dim)]];
     };
-    let room = room.saturating_sub(2).max(1);
-    let top = (at + 1).saturating_sub(room);
-    let facts = ui.app.finding_facts(ui.now);
-    let all = queue.alerts.all().enumerate().skip(top).take(room);
-    let mut rows: Rows =
-        all.map(|(i, (alert, state))| line(ui, alert, state, facts, i == at, cells)).collect();
-    rows.push(Vec::new());
-    rows.push(key_hints(ui, &[("Enter", "runbook"), ("j k", "choose"), ("Esc", "back")]));
+    let list = AlertList::new(ui.app, ui.now);
+    let mut rows = Rows::new();
+    if list.problems.is_empty() {
+        rows.push(vec![ui.piece("No alert of this queue is firing.", Role::Text)]);
+    }
+    let mut below = vec![Vec::new()];
+    if !list.problems.is_empty() {
+        below.extend(evidence(ui, list.judged.get(at), cells));
+    }
+    below.extend(other_queues(ui, &queue.name, cells));
+    let enter = if at == FOLD { "show them" } else { "runbook" };
+    below.push(key_hints(ui, &[("Enter", enter), ("j k", "choose"), ("Esc", "back")]));
+    let room = room.saturating_sub(rows.len() + below.len()).max(1);
+    let order = list.rows(at);
+    let top = order.iter().position(|row| *row == at).map_or(0, |row| (row + 1).saturating_sub(room));
+    let (alerts, facts): (Vec<_>, _) = (queue.alerts.all().collect(), ui.app.finding_facts(ui.now));
+    rows.extend(order.into_iter().skip(top).take(room).map(|i| match alerts.get(i) {
+        Some((alert, state)) => line(ui, alert, *state, facts.zip(list.judged.get(i)), i == at, cells),
+        None => fold_line(ui, &list, at == FOLD),
+    }));
+    rows.extend(below);
     rows
+}
+
+fn evidence(ui: Ui<'_>, judged: Option<&Judged>, cells: usize) -> Rows {
+    let text = judged.map_or("", |judged| match &judged.verdict {
+        Verdict::Bad => &judged.detail,
+        other => other.why_unjudged().unwrap_or_default(),
+    });
+    let mut lines = wrap(text, cells);
+    if lines.len() > EVIDENCE_ROWS {
+        let last = lines.split_off(EVIDENCE_ROWS - 1).join(" ");
+        lines.push(last);
+    }
+    lines.resize(EVIDENCE_ROWS, String::new());
+    lines.iter().map(|line| vec![ui.piece(fit(line, cells), Role::Text)]).collect()
+}
+
+/// The status line counts the alerts of all queues, so this row says where the others are.
+fn other_queues(ui: Ui<'_>, shown: &str, cells: usize) -> Option<Vec<Piece>> {
+    let others = ui.app.world().queues.iter().filter(|queue| queue.name != shown);
+    let fires = |queue: &&QueueState| queue.alerts.firing().into_iter().any(|alert| !is_server_wide(alert));
+    let names: Vec<&str> = others.filter(fires).map(|queue| queue.name.as_str()).collect();
+    let text = format!("Other queues have alerts, too: {}", names.join(", "));
+    (!names.is_empty()).then(|| vec![ui.piece(fit(&text, cells), Role::Warn)])
+}
+
+/// `30 others: 24 fine · 2 unknown · 4 don't apply`.
+fn fold_line(ui: Ui<'_>, list: &AlertList, chosen: bool) -> Vec<Piece> {
+    let (mut fine, mut unknown, mut foreign) = (0, 0, 0);
+    for at in &list.others {
+        match list.judged.get(*at).map(|judged| &judged.verdict) {
+            None | Some(Verdict::Unknown(_)) => unknown += 1,
+            Some(Verdict::NotApplicable(_)) => foreign += 1,
+            Some(_) => fine += 1,
+        }
+    }
+    let checks = counted(list.others.len() as u64, "check");
+    let mut row = vec![
+        ui.piece(if chosen { "▶ + " } else { "  + " }, Role::Accent),
+        ui.piece(checks, if chosen { Role::Selection } else { Role::Text }),
+    ];
+    let kinds =
+        [(fine, "fine", Role::Ok), (unknown, "unknown", Role::Unknown), (foreign, "skipped", Role::Dim)];
+    let kinds = kinds.into_iter().filter(|(n, ..)| *n > 0);
+    row.extend(kinds.map(|(n, word, role)| ui.piece(format!(" · {n} {word}"), role)));
+    row
 }
 
 fn line(
     ui: Ui<'_>,
     alert: &Finding,
     state: State,
-    facts: Option<Facts<'_>>,
+    known: Option<(Facts<'_>, &Judged)>,
     chosen: bool,
     cells: usize,
 ) -> Vec<Piece> {
-    let judged = facts.map(|f| alert.judge(f));
+    let (facts, judged) = known.unzip();
+    let is_skipped = judged.is_some_and(|judged| matches!(judged.verdict, Verdict::NotApplicable(_)));
     let since = |at: DateTime<Utc>| {
         facts.map_or_else(String::new, |f| ago((f.sample.taken_at - at).as_seconds_f64() + f.age_s))
     };
@@ -47,19 +110,21 @@ fn line(
             let (seen, of) = (state.seen_s, facts.map_or(0.0, |f| alert.fires_after_s(f)));
             ("○", Role::Warn, format!("{} of {}", whole_seconds(seen), whole_seconds(of)))
         }
+        Phase::Ok if is_skipped => ("·", Role::Dim, String::new()),
         Phase::Ok if unknown.is_some() => ("?", Role::Unknown, String::new()),
         Phase::Ok => ("✔", Role::Ok, String::new()),
     };
     let state = match (state.phase, &unknown) {
+        (Phase::Ok, _) if is_skipped => "skipped",
         (Phase::Ok, Some(_)) => "unknown",
         (phase, _) => phase.word(),
     };
-    let loud = role != Role::Ok && role != Role::Unknown;
+    let loud = !matches!(role, Role::Ok | Role::Unknown | Role::Dim);
     // in a narrow terminal the figure, or why there is none, matters more than the time
     let narrow = cells < 66 || (word.is_empty() && unknown.is_some());
     let figure = unknown
         .map(|why| format!("— {why}"))
-        .unwrap_or_else(|| judged.map(|j| j.figure).unwrap_or_default());
+        .unwrap_or_else(|| judged.map(|j| j.figure.clone()).unwrap_or_default());
     let title = match (chosen, loud) {
         (true, _) => Role::Selection,
         (false, true) => role,
@@ -79,8 +144,13 @@ fn line(
     ]
 }
 
-/// The alert's current evidence, and its runbook.
 pub(super) fn runbook(ui: Ui<'_>, alert: &Finding, top: usize, cells: usize, room: usize) -> Rows {
+    let keys = key_hints(ui, &[("j k", "scroll"), ("keys in the steps", "work here"), ("Esc", "back")]);
+    scroll(ui, runbook_rows(ui, alert, cells), top, room, keys)
+}
+
+/// The alert's current evidence, and its runbook.
+pub(in crate::tui) fn runbook_rows(ui: Ui<'_>, alert: &Finding, cells: usize) -> Rows {
     let judged = ui.app.finding_facts(ui.now).map(|facts| alert.judge(facts));
     let mut rows = vec![state_row(ui, alert, judged.as_ref())];
     if let Some(judged) = judged.filter(|judged| judged.verdict == Verdict::Bad) {
@@ -99,8 +169,7 @@ pub(super) fn runbook(ui: Ui<'_>, alert: &Finding, top: usize, cells: usize, roo
         };
         push_markdown(ui, &mut rows, &mark, text, cells);
     }
-    let keys = key_hints(ui, &[("j k", "scroll"), ("keys in the steps", "work here"), ("Esc", "back")]);
-    scroll(ui, rows, top, room, keys)
+    rows
 }
 
 /// Headings, paragraphs and steps of a runbook, each in one line.

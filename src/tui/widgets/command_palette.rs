@@ -31,15 +31,24 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, palette: &Palette) 
     let help_cells = cells.saturating_sub(name_cells + key_cells + 4);
     for (i, entry) in palette.found().enumerate().skip(top).take(room) {
         let chosen = i == palette.at();
-        let ground = if chosen { ui.style(Role::Selection) } else { ui.style(Role::Text) };
+        let style = |role| {
+            let own = ui.style(role);
+            match chosen {
+                true if own.fg.is_some_and(|fg| ui.theme.keeps_when_selected(fg)) => {
+                    ui.style(Role::Selection).patch(own)
+                }
+                true => own.patch(ui.style(Role::Selection)),
+                false => own,
+            }
+        };
         let refusal = entry.refusal.as_ref().map(|why| format!("not now: {why}"));
         let help = refusal.unwrap_or_else(|| entry.help.clone());
         let fit_name = if matches!(entry.item, Item::Queue(_)) { fit_middle } else { fit };
         rows.push(vec![
             ui.piece(if chosen { "▶ " } else { "  " }, Role::Accent),
-            (format!("{} ", fit_name(&entry.name, name_cells)), ground.patch(ui.style(Role::Text))),
-            (format!("{} ", fit(&help, help_cells)), ground.patch(ui.style(Role::Dim))),
-            (fit(&entry.keys, key_cells), ground.patch(ui.style(Role::Key))),
+            (format!("{} ", fit_name(&entry.name, name_cells)), style(Role::Text)),
+            (format!("{} ", fit(&help, help_cells)), style(Role::Dim)),
+            (fit(&entry.keys, key_cells), style(Role::Key)),
         ]);
     }
     if found == 0 {

@@ -4,13 +4,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
-use super::{alerts, details, operation, session, table_reading};
+use super::{alerts, details, operation, session, table_reading, worker};
 use crate::diagnosis::FINDINGS;
 use crate::model::Intent;
 use crate::text::{fit, width};
 use crate::tui::state::Screen;
 use crate::tui::state::dialog::{Choice, Dialog, MENU_KEYS};
-use crate::tui::{Role, Ui};
+use crate::tui::{Role, Ui, panes};
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Dialog) {
     // the width of the widest dialog
@@ -22,7 +22,12 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
             (title, help_rows(ui, *top, cells, room), Role::Focus)
         }
         Dialog::Palette(palette) => return super::command_palette::draw(ui, buf, area, palette),
-        Dialog::Worker(line) => ("Worker".to_owned(), details::worker(ui, line, cells), Role::Focus),
+        Dialog::Details { top } => {
+            let (title, rows) = panes::in_full(ui, usize::from(area.width.saturating_sub(6)).min(120));
+            let keys = key_hints(ui, &[("j k", "scroll"), ("Esc", "back")]);
+            (title, scroll(ui, rows, *top, room, keys), Role::Focus)
+        }
+        Dialog::Worker(line) => ("Worker".to_owned(), worker::dialog(ui, line, cells), Role::Focus),
         Dialog::Session(s) => ("Session".to_owned(), session::rows(ui, s, cells), Role::Focus),
         Dialog::Job(view) => (format!("Job {}", view.id), details::job(ui, view, cells, room), Role::Focus),
         Dialog::Operation(popup) => (popup.title(), operation::rows(ui, popup, cells, room), Role::Warn),
@@ -136,7 +141,7 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
         Screen::Leases => "All leases, earliest expiry first. Enter opens the job, r releases its lease.",
         Screen::Workers => {
             "Workers that report, and others known only by their leases. Dead workers with jobs come first. \
-             Budget: a worker waits while the server is busy. Enter opens a worker."
+             A throttled worker waits because the server is busy. Enter opens a worker."
         }
         Screen::Sessions => {
             "Sessions that block the queue or might: blocked sessions are listed below their blocker. Also long and \

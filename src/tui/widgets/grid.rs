@@ -111,7 +111,7 @@ impl<R: Row> Grid<'_, R> {
                 x = x.saturating_add(w + 1).min(inner.right());
             }
             if selected {
-                paint::select(buf, Rect::new(inner.x, y, inner.width, 1), ui.style(Role::Selection));
+                paint::select(ui, buf, Rect::new(inner.x, y, inner.width, 1));
             }
         }
     }

@@ -15,3 +15,4 @@ pub(super) mod rows;
 pub(super) mod session;
 mod table_reading;
 pub(super) mod vitals;
+pub(super) mod worker;

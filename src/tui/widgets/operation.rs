@@ -37,9 +37,9 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
                 push_wrapped(ui, &mut question, &format!("▲ {warning}"), Role::Warn, cells);
             }
             if let Some((what, text)) = &p.typed_confirmation {
-                let tab = if Popup::is_long(text) { ", or its first letter and Tab" } else { "" };
+                let short = if Popup::is_long(text) { ", or its first letter and →" } else { "" };
                 question.push(vec![
-                    ui.piece(format!("Type {what} to confirm{tab}: "), Role::Text),
+                    ui.piece(format!("Type {what} to confirm{short}: "), Role::Text),
                     ui.piece(format!("{}▏", popup.typed), Role::Accent),
                 ]);
             }
@@ -48,8 +48,9 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
             }
         }
         if popup.completion().is_some() {
-            keys.insert(0, ("Tab", "complete it"));
-        } else if !p.sql.is_empty() {
+            keys.insert(0, ("→", "complete it"));
+        }
+        if !p.sql.is_empty() {
             keys.insert(keys.len() - 1, ("Tab", if popup.shows_sql { "facts" } else { "SQL" }));
         }
     }

@@ -20,23 +20,37 @@ pub(in crate::tui) fn key_hints(ui: Ui<'_>, list: &[(&str, &str)]) -> Vec<Piece>
 /// Width of a field's label, in cells.
 const NAME: usize = 11;
 
-pub(super) fn field(ui: Ui<'_>, name: &str, value: Vec<Piece>) -> Vec<Piece> {
+pub(in crate::tui) fn field(ui: Ui<'_>, name: &str, value: Vec<Piece>) -> Vec<Piece> {
     let mut row = vec![ui.piece(format!("{} ", fit(name, NAME)), Role::Dim)];
     row.extend(value);
     row
 }
 
-pub(super) fn fields(
+pub(in crate::tui) fn fields(
     ui: Ui<'_>,
     all: impl IntoIterator<Item = (&'static str, String)>,
     cells: usize,
 ) -> Rows {
-    let known = all.into_iter().filter(|(_, text)| !text.is_empty());
-    known.map(|(name, text)| field(ui, name, field_text(ui, &text, cells))).collect()
+    let mut rows = Rows::new();
+    for (name, text) in all.into_iter().filter(|(_, text)| !text.is_empty()) {
+        if NAME + 1 + width(&text) <= cells {
+            rows.push(field(ui, name, plain_text(ui, text)));
+        } else {
+            push_field(ui, &mut rows, name, &shorten(&text, cells * 2), Role::Text, cells);
+        }
+    }
+    rows
 }
 
 /// Adds a field whose text may take several rows.
-pub(super) fn push_field(ui: Ui<'_>, rows: &mut Rows, name: &str, text: &str, role: Role, cells: usize) {
+pub(in crate::tui) fn push_field(
+    ui: Ui<'_>,
+    rows: &mut Rows,
+    name: &str,
+    text: &str,
+    role: Role,
+    cells: usize,
+) {
     for (i, line) in paint::wrap(text, cells.saturating_sub(NAME + 1)).into_iter().enumerate() {
         rows.push(field(ui, if i == 0 { name } else { "" }, vec![ui.piece(line, role)]));
     }
@@ -60,7 +74,7 @@ pub(super) fn scroll(ui: Ui<'_>, rows: Rows, top: usize, room: usize, mut keys: 
     visible
 }
 
-pub(super) fn plain_text(ui: Ui<'_>, text: impl Into<String>) -> Vec<Piece> {
+pub(in crate::tui) fn plain_text(ui: Ui<'_>, text: impl Into<String>) -> Vec<Piece> {
     vec![ui.piece(text, Role::Text)]
 }
 

@@ -45,8 +45,19 @@ pub(super) fn rows(ui: Ui<'_>, kept: &SessionLine, cells: usize) -> Rows {
     if current.is_none() {
         rows.push(no_longer_listed(ui));
     }
+    rows.extend(facts(ui, line, cells));
+    rows.push(Vec::new());
+    let key = |action| ui.app.keys().key_text(action);
+    let (cancel, end) = (key(Action::CancelQuery), key(Action::Terminate));
+    let all = [(cancel.as_str(), "cancel"), (end.as_str(), "terminate"), ("Esc", "back")];
+    let offered = if matches!(line.held, Held::Session(_)) { &all[..] } else { &all[2..] };
+    rows.push(key_hints(ui, offered));
+    rows
+}
+
+pub(in crate::tui) fn facts(ui: Ui<'_>, line: &SessionLine, cells: usize) -> Rows {
     let (why, role) = sessions::reason(line);
-    rows.push(field(ui, "why", vec![ui.piece(why, role)]));
+    let mut rows = vec![field(ui, "why", vec![ui.piece(why, role)])];
     match &line.held {
         Held::Session(s) => {
             rows.extend(session_facts(ui, s, cells));
@@ -61,12 +72,6 @@ pub(super) fn rows(ui: Ui<'_>, kept: &SessionLine, cells: usize) -> Rows {
             push_wrapped(ui, &mut rows, &describe_vacuum_blocker(p), Role::Dim, cells);
         }
     }
-    rows.push(Vec::new());
-    let key = |action| ui.app.keys().key_text(action);
-    let (cancel, end) = (key(Action::CancelQuery), key(Action::Terminate));
-    let all = [(cancel.as_str(), "cancel"), (end.as_str(), "terminate"), ("Esc", "back")];
-    let offered = if matches!(line.held, Held::Session(_)) { &all[..] } else { &all[2..] };
-    rows.push(key_hints(ui, offered));
     rows
 }
 

@@ -26,8 +26,8 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         known.map(|(figure, findings)| (level(ui, figure, findings), figure)).collect();
     vitals.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let mut pieces = Vec::new();
-    // if the line doesn't fit, drop the limits, then shorten each name to one word
-    for (has_limits, words) in [(true, usize::MAX), (false, usize::MAX), (false, 1)] {
+    // if the line doesn't fit, drop the limits, then shorten each name to two words, and to one
+    for (has_limits, words) in [(true, usize::MAX), (false, usize::MAX), (false, 2), (false, 1)] {
         let describe = |(level, figure): &(Level, &Figure)| {
             stand_in(ui, figure, words).unwrap_or_else(|| describe(ui, *level, figure, has_limits, words))
         };
@@ -49,7 +49,7 @@ fn stand_in(ui: Ui<'_>, figure: &Figure, words: usize) -> Option<Vec<Piece>> {
         "claim_success_rate" if sample.clients.claims.is_current() => {
             let claims = &sample.clients.claims;
             let names = match words {
-                1 => ["claims/s", "jobs/claim"],
+                1 | 2 => ["claims/s", "jobs/claim"],
                 _ => ["claims per second", "jobs per claim"],
             };
             let number = |n: &f64| format!("{n:.*}", usize::from(*n < 100.0));
@@ -96,31 +96,47 @@ pub(in crate::tui) fn draw_reasons(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> 
     Rect { height: area.height - height, ..area }
 }
 
-/// ` ✔ oldest ready none ≤ 60s  `, or ` ▲ oldest ready 1m40s > 60s  `.
+/// ` ✔ no job waits `, or ` ▲ oldest ready 1m40s (limit 60s) `.
 fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: usize) -> Vec<Piece> {
     let reading = ui.app.sample().map_or_else(Reading::default, |s| (figure.read)(s));
     let value = format_reading(ui, &reading, |v| match v {
-        None => "none".to_owned(),
+        None => nothing_measured(figure).to_owned(),
         Some(v) if figure.unit == Unit::Percent => percent(*v / 100.0),
         Some(v) => age(*v),
     });
     let role = if level > Level::Unknown { Role::for_level(level) } else { value.role };
+    let symbol = ui.piece(format!(" {} ", level_symbol(level)), Role::for_level(level));
+    if reading.value() == Some(&None) {
+        return vec![symbol, ui.piece(format!("{} ", value.value), role)];
+    }
     let range = limit(figure, &ui.app.setup().thresholds);
-    let (signs, bound) =
-        if range.end.is_finite() { (["≤", ">"], range.end) } else { (["≥", "<"], range.start) };
-    let sign = signs[usize::from(matches!(reading.value(), Some(Some(value)) if range.alerts(*value)))];
+    let (word, bound) = if range.end.is_finite() { ("limit", range.end) } else { ("needs", range.start) };
     let limit = match figure.unit {
-        _ if !has_limit => String::new(),
-        Unit::Percent => format!("{sign} {bound:.0}% "),
-        _ => format!("{sign} {} ", whole_seconds(bound)),
+        _ if !has_limit || reading.value().is_none() => String::new(),
+        Unit::Percent => format!("({word} {bound:.0}%) "),
+        _ => format!("({word} {}) ", whole_seconds(bound)),
     };
-    let name: Vec<&str> = figure.title.split(' ').take(words).collect();
+    let name = match (words, figure.name) {
+        (2, "queue_usage") => figure.title,
+        (2, "claim_success_rate") => "claims ok",
+        (1 | 2, _) => figure.title.split(' ').next().unwrap_or_default(),
+        _ => figure.title,
+    };
     vec![
-        ui.piece(format!(" {} ", level_symbol(level)), Role::for_level(level)),
-        ui.piece(format!("{} ", name.join(" ")), Role::Dim),
+        symbol,
+        ui.piece(format!("{name} "), Role::Dim),
         ui.piece(format!("{} ", value.value), role),
         ui.piece(limit, Role::Dim),
     ]
+}
+
+/// Why a figure that was read has no value.
+fn nothing_measured(figure: &Figure) -> &'static str {
+    match figure.name {
+        "oldest_ready_job_age" => "no job waits",
+        "claim_success_rate" => "no claims",
+        _ => "no reconnects",
+    }
 }
 
 /// The figure's warning limit. `pgwake check` has none for the claim success rate, because its findings

@@ -1,0 +1,130 @@
+//! Details of a job type, of a cause of failure, and of a job in a list.
+
+use super::page::Page;
+use super::{events, workers};
+use crate::diagnosis::Culprit;
+use crate::model::{Backlog, Cause, JobRow, JobState, Percentiles};
+use crate::text::{age, ago, attempts, count, counted, fit_apart, millis, pad_left};
+use crate::tui::screens::jobs::state_cell;
+use crate::tui::state::lists::{COUNTED, TypeLine};
+use crate::tui::widgets::rows::field;
+use crate::tui::{Role, Ui};
+
+pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
+    let (ui, name) = (page.ui, line.job_type.as_str());
+    page.fields([("type", if name.is_empty() { "(no type)" } else { name }.to_owned())]);
+    if let Some(pause) = ui.app.pause_of(name) {
+        let since = pause.lasted(ui.app.server_now(ui.now)).map_or_else(|| "yes".to_owned(), ago);
+        page.fields([("paused", format!("{since}{}", pause.by_whom()))]);
+    }
+    if let Some(backlog) = ui.app.backlog() {
+        let optional = [(JobState::Blocked, line.blocked), (JobState::Cancelled, line.cancelled)];
+        let all =
+            COUNTED.into_iter().zip(line.jobs).chain(optional.into_iter().filter(|(_, n)| n.is_some()));
+        page.fields(all.map(|(state, jobs)| (state.word(), jobs_in(backlog, line, state, jobs))));
+    }
+    page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
+    let attempts = ui.app.sample().and_then(|s| s.activity.attempts.current());
+    if let Some((all, of)) = attempts.and_then(|all| Some((all, all.of_type(name)?))) {
+        let minute = of.outcomes.last_minute;
+        let succeeded = if all.has_successes {
+            format!(", {} succeeded", count(minute.succeeded))
+        } else {
+            String::new()
+        };
+        page.fields([("last minute", format!("{} failed{succeeded}", counted(minute.failed, "attempt")))]);
+    }
+    page.problems(|culprit| matches!(culprit, Culprit::Type(blamed) if blamed == name));
+    let all = causes(ui);
+    let own = all.iter().filter(|cause| cause.types == 1 && cause.job_type == name);
+    let cells = page.cells.saturating_sub(7);
+    page.list("Errors of this type only", own, 8, |cause| {
+        let text = fit_apart(&cause.cause, all.iter().map(|other| other.cause.as_str()), cells);
+        let jobs = pad_left(&count(cause.all_jobs()), 6);
+        vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
+    });
+    workers::list_leases(page, "Running now", |lease| lease.job_type == name, |lease| &lease.holder);
+    events::list_about(page, name);
+    "Job type".to_owned()
+}
+
+/// The number of this type's jobs in one state, with the reason if it's only a lower bound.
+fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64>) -> String {
+    let reading = backlog.jobs_in(state);
+    let Some(found) = reading.value() else {
+        return format!("— {}", reading.trouble().map(ToString::to_string).unwrap_or_default());
+    };
+    let mut text = counted(jobs.unwrap_or(0), "job");
+    if found.more {
+        text += &format!(" among the {} that were counted", count(found.seen));
+    }
+    if let Some(oldest) = line.oldest.filter(|_| state == JobState::Ready) {
+        text += &format!(", the oldest for {}", age(oldest));
+    }
+    text
+}
+
+fn spread(times: &Percentiles) -> String {
+    let text =
+        |p50| format!("p50 {}  p95 {}  p99 {}", millis(Some(p50)), millis(times.p95), millis(times.p99));
+    times.p50.map(text).unwrap_or_default()
+}
+
+fn causes(ui: Ui<'_>) -> &[Cause] {
+    ui.app.backlog().and_then(|backlog| backlog.causes.value()).map_or(&[], |found| &found.causes)
+}
+
+pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
+    let ui = page.ui;
+    let now = ui.app.server_now(ui.now);
+    let when = |at| format!("{}, {}", ui.app.clock(at), ago((now - at).as_seconds_f64()));
+    page.text(if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause }, Role::Warn);
+    page.gap();
+    let types = match cause.types {
+        0 | 1 => cause.job_type.clone(),
+        n => format!("{} and {}", cause.job_type, counted(n - 1, "other")),
+    };
+    let retrying =
+        (cause.retrying > 0).then(|| format!("{} will run again", counted(cause.retrying, "job")));
+    page.fields([
+        ("failed", format!("{} for good", counted(cause.jobs, "job"))),
+        ("retrying", retrying.unwrap_or_default()),
+        ("type", types),
+        ("first", cause.first.map(when).unwrap_or_default()),
+        ("last", cause.newest().map(when).unwrap_or_default()),
+    ]);
+    "Cause".to_owned()
+}
+
+pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
+    let ui = page.ui;
+    let facts = ui.app.facts_of_job(job);
+    let clock = |at: Option<_>| at.map(|at| ui.app.clock(at)).unwrap_or_default();
+    let is_running = job.state == Some(JobState::Running);
+    let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
+    let is_expired = is_running && job.due.zip(read_at).is_some_and(|(due, at)| due <= at);
+    let has_due = is_running || matches!(job.state, Some(JobState::Ready | JobState::Scheduled));
+    page.fields([("job", job.id.clone()), ("type", job.job_type.clone())]);
+    page.rows.push(field(ui, "state", vec![state_cell(ui, job, is_expired)]));
+    page.fields([
+        (if is_running { "lease ends" } else { "due" }, clock(job.due.filter(|_| has_due))),
+        ("attempts", attempts(job.attempts, job.max_attempts, job.expiries)),
+        ("worker", job.holder.clone().unwrap_or_default()),
+        ("created", clock(facts.and_then(|facts| facts.created))),
+        ("started", clock(facts.and_then(|facts| facts.started))),
+        ("ended", clock(facts.and_then(|facts| facts.finished))),
+    ]);
+    match (facts.and_then(|facts| facts.error.as_ref()), &job.error) {
+        (Some(whole), _) => {
+            page.heading("Last error");
+            page.text(whole, Role::Text);
+        }
+        (None, Some(start)) => {
+            page.heading("Start of the last error");
+            page.text(start, Role::Text);
+        }
+        (None, None) => {}
+    }
+    workers::add_worker(page, job.holder.as_deref().filter(|_| is_running));
+    "Job".to_owned()
+}

@@ -1,0 +1,70 @@
+//! The details of the selected row: in a pane beside the list if the terminal is wide, and in full in a dialog.
+
+mod events;
+mod jobs;
+mod page;
+mod sessions;
+mod workers;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::state::lists::List;
+use super::state::{PANE_FROM, Screen};
+use super::widgets::rows::Rows;
+use super::{Role, Ui, paint};
+use crate::config::keys::Action;
+use page::Page;
+
+/// The dialog shows at most this many rows.
+const MOST_ROWS: usize = 1_000;
+
+/// Draws the pane on the right of `area` if there's room for it, and returns the area for the lists.
+pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+    if area.width < PANE_FROM || matches!(ui.app.screen(), Screen::Overview | Screen::WakeUps) {
+        return area;
+    }
+    let width = (area.width / 5 * 2).min(124);
+    let pane = Rect { x: area.right() - width, width, ..area };
+    let room = usize::from(pane.height.saturating_sub(2));
+    let (title, mut rows) = describe(Page::new(ui, usize::from(width - 4), room));
+    if rows.len() > room {
+        rows.truncate(room.saturating_sub(1));
+        let key = ui.app.keys().key_text(Action::Details);
+        let key = if key.is_empty() { ":details".to_owned() } else { key };
+        rows.push(vec![
+            ui.piece("… ", Role::Dim),
+            ui.piece(key, Role::Key),
+            ui.piece(" shows all", Role::Dim),
+        ]);
+    }
+    let inner = paint::draw_padded_panel(ui, buf, pane, &[ui.piece(title, Role::Title)], Role::Border);
+    paint::draw_lines(buf, inner, &rows);
+    Rect { width: area.width - width, ..area }
+}
+
+/// The title and all rows, for a dialog that scrolls.
+pub(super) fn in_full(ui: Ui<'_>, cells: usize) -> (String, Rows) {
+    describe(Page::new(ui, cells, MOST_ROWS))
+}
+
+fn describe(mut page: Page<'_>) -> (String, Rows) {
+    let app = page.ui.app;
+    let title = match app.list() {
+        List::Types => app.selected_type().map(|line| jobs::job_type(&mut page, line)),
+        List::Causes => app.selected_cause().map(|cause| jobs::cause(&mut page, cause)),
+        List::Jobs => app.selected_job().map(|job| jobs::job(&mut page, job)),
+        List::Leases => app.selected_lease().map(|lease| workers::lease(&mut page, lease)),
+        List::Workers => app.selected_worker().map(|line| workers::worker(&mut page, line)),
+        List::Sessions => app.selected_session().map(|line| sessions::session(&mut page, line)),
+        List::Events => app.selected_event().map(|line| events::event(&mut page, line)),
+    };
+    if title.is_none() {
+        let is_gone = app.table(app.list()).selection.is_gone();
+        page.text(
+            if is_gone { "The selected row has left the list." } else { "No row is selected." },
+            Role::Dim,
+        );
+    }
+    (title.unwrap_or_else(|| "Details".to_owned()), page.rows)
+}

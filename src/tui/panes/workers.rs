@@ -1,0 +1,69 @@
+//! Details of a worker, and of a lease.
+
+use super::events;
+use super::page::Page;
+use crate::diagnosis::Culprit;
+use crate::model::Lease;
+use crate::text::{age, attempts, fit_middle};
+use crate::tui::Role;
+use crate::tui::state::lists::{EXPIRY, WorkerLine};
+use crate::tui::widgets::lease::expiry_bar;
+use crate::tui::widgets::rows::field;
+use crate::tui::widgets::worker::facts;
+
+const MOST_LEASES: usize = 16;
+
+pub(super) fn worker(page: &mut Page<'_>, line: &WorkerLine) -> String {
+    page.rows.extend(facts(page.ui, line, page.cells));
+    page.problems(|culprit| matches!(culprit, Culprit::Worker(name) if *name == line.name));
+    list_leases(page, "Its jobs", |lease| lease.holder == line.name, |lease| &lease.job_type);
+    events::list_about(page, &line.name);
+    "Worker".to_owned()
+}
+
+pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
+    let ui = page.ui;
+    let now = ui.app.server_now(ui.now);
+    let since = |at| format!("{}, for {}", ui.app.clock(at), age((now - at).as_seconds_f64()));
+    page.fields([
+        ("job", lease.id.clone()),
+        ("type", lease.job_type.clone()),
+        ("attempts", attempts(lease.attempts, lease.max_attempts, lease.expiries)),
+        ("held since", lease.since.map(since).unwrap_or_default()),
+    ]);
+    page.rows.push(field(ui, "expiry", expiry_bar(ui, &lease.holder, lease.expires, now)));
+    page.problems(|culprit| match culprit {
+        Culprit::Lease(id) => *id == lease.id,
+        Culprit::Worker(name) => *name == lease.holder,
+        _ => false,
+    });
+    add_worker(page, Some(&lease.holder));
+    let is_other = |other: &Lease| other.holder == lease.holder && other.id != lease.id;
+    list_leases(page, "Other jobs of this worker", is_other, |other| &other.job_type);
+    "Lease".to_owned()
+}
+
+/// Adds what's known about the worker that runs a job.
+pub(super) fn add_worker(page: &mut Page<'_>, name: Option<&str>) {
+    if let Some(line) = name.and_then(|name| page.ui.app.worker_named(name)) {
+        page.heading("Its worker");
+        page.rows.extend(facts(page.ui, line, page.cells));
+    }
+}
+
+/// Lists leases with their job's id, the text that `name` picks, and their expiry.
+pub(super) fn list_leases(
+    page: &mut Page<'_>,
+    title: &str,
+    is_wanted: impl Fn(&Lease) -> bool,
+    name: impl Fn(&Lease) -> &String,
+) {
+    let ui = page.ui;
+    let now = ui.app.server_now(ui.now);
+    let leases = ui.app.sample().and_then(|sample| sample.leases.value()).into_iter().flatten();
+    let cells = page.cells.saturating_sub(EXPIRY + 2).min(54) / 3;
+    page.list(title, leases.filter(|lease| is_wanted(lease)), MOST_LEASES, |lease| {
+        let text = format!("{} {} ", fit_middle(&lease.id, cells), fit_middle(name(lease), cells * 2));
+        [vec![ui.piece(text, Role::Text)], expiry_bar(ui, &lease.holder, lease.expires, now)].concat()
+    });
+}

@@ -1,0 +1,118 @@
+//! Puts the cursor on a finding's culprit when a person presses a key that the finding offers.
+
+use super::lists::{List, arrange};
+use super::selection::RowKey;
+use super::sessions::key_without_session;
+use super::table::Row;
+use super::{App, Screen, notice};
+use crate::config::keys::Action;
+use crate::diagnosis::why_job_waits::is_growing;
+use crate::diagnosis::{Culprit, FINDINGS, Judged, find};
+use crate::model::{Cause, Lease, Now};
+
+/// The row of a culprit. It may be beyond the end of a list that was cut, or not read yet.
+pub(crate) struct Aim {
+    pub list: List,
+    pub key: RowKey,
+}
+
+/// The row that `action` selects for this verdict. `None` if the evidence points to no row of that list.
+pub(crate) fn aim_of(app: &App, judged: &Judged, action: Action) -> Option<Aim> {
+    let list = match action {
+        Action::Show(Screen::Jobs) => List::Types,
+        Action::Show(Screen::Leases) => List::Leases,
+        Action::Show(Screen::Workers) => List::Workers,
+        Action::Show(Screen::Sessions) => List::Sessions,
+        Action::Causes => List::Causes,
+        _ => return None,
+    };
+    let direct = judged.culprits.iter().find_map(|culprit| row_of(app, list, culprit));
+    let key = direct.or_else(|| judged.culprits.iter().find_map(|culprit| row_near(app, list, culprit)))?;
+    Some(Aim { list, key })
+}
+
+fn row_of(app: &App, list: List, culprit: &Culprit) -> Option<RowKey> {
+    match (list, culprit) {
+        (List::Workers, Culprit::Worker(name)) => Some(RowKey::new(name)),
+        (List::Leases, Culprit::Lease(id)) => {
+            Some(leases(app).find(|lease| lease.id == *id).map_or_else(|| RowKey::new(id), Row::key))
+        }
+        (List::Types, Culprit::Type(name)) => {
+            app.types.iter().find(|line| line.job_type == *name).map(Row::key)
+        }
+        (List::Causes, Culprit::Failures { job_type, error }) => {
+            likeliest_cause(app, job_type.as_deref(), error.as_deref()).map(Row::key)
+        }
+        (List::Sessions, Culprit::Session(pid)) => Some(RowKey::new(pid)),
+        (List::Sessions, Culprit::Blocker(kind, name)) => Some(key_without_session(*kind, name)),
+        _ => None,
+    }
+}
+
+/// The first lease or the session of a worker, if that's listed.
+fn row_near(app: &App, list: List, culprit: &Culprit) -> Option<RowKey> {
+    let Culprit::Worker(name) = culprit else { return None };
+    match list {
+        List::Leases => leases(app).find(|lease| lease.holder == *name).map(Row::key),
+        List::Sessions => {
+            let key = RowKey::new(app.holder_named(name)?.backend?);
+            app.sessions.iter().any(|line| line.key() == key).then_some(key)
+        }
+        _ => None,
+    }
+}
+
+fn leases(app: &App) -> impl Iterator<Item = &Lease> {
+    app.sample().and_then(|sample| sample.leases.value()).into_iter().flatten()
+}
+
+/// The largest cause may be an old one, so the error, the type and recent growth count first.
+fn likeliest_cause<'a>(app: &'a App, job_type: Option<&str>, error: Option<&str>) -> Option<&'a Cause> {
+    let now = app.sample()?.taken_at;
+    let may_have_type =
+        |cause: &Cause| job_type.is_none_or(|name| cause.types > 1 || cause.job_type == name);
+    let causes = app.backlog()?.causes.value()?.causes.iter().filter(|cause| may_have_type(cause));
+    causes.max_by_key(|cause| {
+        let has_error = error.is_some_and(|error| fits_pattern(error, &cause.cause));
+        (has_error, is_growing(cause, now), cause.all_jobs())
+    })
+}
+
+/// Whether `error` has the fixed parts of `pattern`, in order. `*` stands for the parts that vary.
+fn fits_pattern(error: &str, pattern: &str) -> bool {
+    let rest = pattern.split('*').try_fold(error, |rest, part| Some(rest.split_once(part)?.1));
+    !pattern.is_empty() && rest.is_some()
+}
+
+/// After `action` has shown a list, selects the verdict's culprit, if the verdict offers this key.
+pub(super) fn select_for_verdict(app: &mut App, action: Action, now: Now) {
+    let found = find(app.diagnosis(now).name);
+    if let Some((alert, _)) = found.filter(|(_, finding)| finding.actions().any(|named| named == action)) {
+        select_for_alert(app, alert, action, now);
+    }
+}
+
+/// After `action` has shown a list, selects the culprit of this alert.
+pub(super) fn select_for_alert(app: &mut App, alert: usize, action: Action, now: Now) {
+    let judged = FINDINGS.get(alert).zip(app.finding_facts(now)).map(|(alert, facts)| alert.judge(facts));
+    if let Some(aim) = judged.and_then(|judged| aim_of(app, &judged, action)) {
+        app.notice = None;
+        select(app, aim, now);
+    }
+}
+
+fn select(app: &mut App, Aim { list, key }: Aim, now: Now) {
+    let id = key.id.clone();
+    app.table_mut(list).selection.aim_at(key);
+    arrange(app, list);
+    if app.table(list).selection.key().is_none() {
+        // a filter may hide it
+        app.table_mut(list).filter.clear();
+        app.only_holder.take_if(|_| list == List::Leases);
+        arrange(app, list);
+    }
+    app.table_mut(list).selection.scroll_to_start();
+    if app.table(list).selection.key().is_none() {
+        notice(app, format!("{id} isn't in this list, so nothing is selected"), now);
+    }
+}

@@ -1,0 +1,103 @@
+//! Details of a worker.
+
+use chrono::{DateTime, Utc};
+
+use super::lease::{expiry_bar, worker_state};
+use super::rows::{Rows, field, field_text, fields, key_hints, no_longer_listed, plain_text, push_wrapped};
+use crate::model::{BudgetState, LibraryWorker, Percentiles, ScanReason, WorkerRow};
+use crate::text::{age, ago, count, millis, percent};
+use crate::tui::state::lists::WorkerLine;
+use crate::tui::{Role, Ui};
+
+/// The newest state of a worker, or its last known state if it has left the list.
+pub(super) fn dialog(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
+    let current = ui.app.worker_named(&kept.name);
+    let mut rows = facts(ui, current.unwrap_or(kept), cells);
+    if current.is_none() {
+        rows.insert(0, no_longer_listed(ui));
+    }
+    rows.extend([Vec::new(), key_hints(ui, &[("Enter", "show its leases"), ("Esc", "back")])]);
+    rows
+}
+
+pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows {
+    let now = ui.app.server_now(ui.now);
+    let mut rows = fields(ui, [("worker", line.name.clone())], cells);
+    rows.push(field(ui, "state", vec![worker_state(ui, line)]));
+    if let Some(h) = &line.holder {
+        let mut held = plain_text(ui, format!("{} held", count(h.held)));
+        if h.expired > 0 {
+            held.push(ui.piece(format!(", {} expired", count(h.expired)), Role::Critical));
+        }
+        rows.push(field(ui, "leases", held));
+        rows.push(field(ui, "next expiry", expiry_bar(ui, &line.name, h.next_expiry, now)));
+        if let Some(pid) = h.backend {
+            rows.push(field(ui, "backend", plain_text(ui, format!("pid {pid}"))));
+        }
+    }
+    if let Some(report) = &line.row {
+        rows.extend(report_rows(ui, report, now, cells));
+    } else if let Some(worker) = &line.of_library {
+        rows.extend(library_rows(ui, worker, now, cells));
+    } else {
+        rows.push(Vec::new());
+        let text = "It runs jobs but doesn't report to pgwake.workers: it's another program, or that table \
+                    doesn't exist. Only its leases are known.";
+        push_wrapped(ui, &mut rows, text, Role::Dim, cells);
+    }
+    rows
+}
+
+fn library_rows(ui: Ui<'_>, w: &LibraryWorker, now: DateTime<Utc>, cells: usize) -> Rows {
+    let heartbeat = format!("{}, dead after {}", ago(w.silent_s(now)), age(w.dead_after_s));
+    let known = [
+        ("role", w.role.clone()),
+        ("host", w.host.clone()),
+        ("pid", w.pid.map(|pid| pid.to_string())),
+        ("up", w.started_at.map(|at| age((now - at).as_seconds_f64()))),
+        ("heartbeat", Some(heartbeat)),
+        ("queues", w.queues.as_ref().map(|queues| queues.join(", "))),
+    ];
+    known
+        .into_iter()
+        .filter_map(|(name, value)| Some(field(ui, name, field_text(ui, &value?, cells))))
+        .collect()
+}
+
+fn report_rows(ui: Ui<'_>, r: &WorkerRow, now: DateTime<Utc>, cells: usize) -> Rows {
+    let c = &r.counters;
+    let n = |n: i64| count(n.max(0).unsigned_abs());
+    let percentiles =
+        |p: &Percentiles| format!("p50 {}  p95 {}  p99 {}", millis(p.p50), millis(p.p95), millis(p.p99));
+    let up = age((now - r.started_at).as_seconds_f64());
+    let found: Vec<String> =
+        ScanReason::ALL.iter().map(|s| format!("{} {}", s.word(), n(c.found_by(*s)))).collect();
+    let mut jobs = format!("done {}  failed {}  lost {}", n(c.jobs_done), n(c.jobs_failed), n(c.jobs_lost));
+    if c.jobs_deferred > 0 {
+        jobs += &format!("  deferred {}", n(c.jobs_deferred));
+    }
+    let claims = format!(
+        "got {}  empty {}  contended {}  error {}  success {}",
+        n(c.claims_got),
+        n(c.claims_empty),
+        n(c.claims_contended),
+        n(c.claims_error),
+        c.claim_success().map_or("—".to_owned(), percent)
+    );
+    let throttled = match r.budget {
+        BudgetState::Open | BudgetState::Renewed => "no",
+        BudgetState::Waiting => "yes: the server is busy, so it waits before it claims more",
+    };
+    let all = [
+        ("process", format!("{} pid {}, version {}, up {up}", r.host, r.pid, r.version)),
+        ("types", r.types.join(", ")),
+        ("found by", found.join("  ")),
+        ("attempts", jobs),
+        ("claims", claims),
+        ("claim", percentiles(&r.claim)),
+        ("wake-ups", format!("{}  {}", n(c.wakeups), percentiles(&r.wake_latency))),
+        ("reconnects", format!("{}  {}", n(r.reconnects), percentiles(&r.recovery))),
+        ("throttled", throttled.to_owned()),
+    ];
+    fields(ui, all, cells)
+}

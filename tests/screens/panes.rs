@@ -1,0 +1,105 @@
+//! The details of the selected row, and the room that the verdict takes.
+
+use pgwake::config::keys::Key;
+use pgwake::model::*;
+use pgwake::tui::state::{App, Msg, update};
+
+use crate::fixtures::*;
+use crate::view::{assert_shows, keys, rows, text};
+
+const SMALL: (u16, u16) = (80, 24);
+const WIDE: (u16, u16) = (140, 42);
+
+fn sized(mut app: App, (width, height): (u16, u16)) -> App {
+    update(&mut app, Msg::Resize(width, height), end());
+    app
+}
+
+#[test]
+fn every_list_has_a_pane_when_the_terminal_is_wide_and_a_key_when_it_is_not() {
+    for (pressed, title, detail) in [
+        ("2", "╭ Job type ─", "900 jobs"),
+        ("f", "╭ Cause ─", "30 jobs for good"),
+        ("3", "╭ Lease ─", "held since"),
+        ("4/mail-worker-3\n", "╭ Worker ─", "found by"),
+        ("5/admin-psql\n", "╭ Session ─", "open for 95.0s"),
+        ("7", "╭ Event ─", "│ time   "),
+    ] {
+        let mut app = busy();
+        let mut s = app.sample().unwrap().clone();
+        s.sessions = Reading::exact(sessions(), s.taken_at);
+        send(&mut app, END as f64, Event::Sample(Box::new(s)));
+        keys(&mut app, pressed);
+        assert_shows(&app, WIDE, &[title, detail]);
+        assert!(!text(&app, (139, 42)).contains(title));
+        keys(&mut app, "i");
+        assert_shows(&app, SMALL, &[title, detail]);
+    }
+}
+
+#[test]
+fn the_whole_error_of_the_selected_job_is_read_once_and_can_be_scrolled() {
+    let mut app = sized(busy(), WIDE);
+    keys(&mut app, "2\n");
+    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    let asked = keys(&mut app, "G");
+    let [Intent::Job { id, payload: false, .. }] = asked.as_slice() else { panic!("{asked:?}") };
+    assert_eq!(keys(&mut app, "kG"), [], "one request at a time");
+    let mut detail = detail_of(id, END);
+    let trace: Vec<String> = (0..60).map(|n| format!("  at frame_{n}()")).collect();
+    detail.found = detail.found.map(|facts| {
+        let facts = facts.clone().unwrap();
+        Some(Box::new(JobFacts { error: Some(trace.join("\n")), ..*facts }))
+    });
+    send(&mut app, END as f64, Event::Job(Box::new(detail)));
+    assert_shows(&app, WIDE, &["│   at frame_0()", "… i shows all"]);
+    assert_eq!(keys(&mut app, "iG"), []);
+    assert_shows(&app, SMALL, &["at frame_59()"]);
+    press(&mut app, Key::Esc);
+    assert_eq!(app.dialog(), None);
+}
+
+#[test]
+fn causes_that_differ_only_at_their_end_have_different_rows() {
+    let mut app = busy();
+    let mut backlog = some_backlog(END);
+    let cause = |status: &str| Cause {
+        cause: format!(
+            "requests.exceptions.HTTPError: the request to the payment service failed with {status}"
+        ),
+        jobs: 5,
+        ..Cause::default()
+    };
+    let causes = Causes { causes: vec![cause("401"), cause("503")], seen: 10, more: false };
+    backlog.causes = Reading::exact(causes, backlog.taken_at);
+    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    keys(&mut app, "2");
+    for size in [(60, 18), SMALL, WIDE] {
+        assert_shows(&app, size, &["…401", "…503"]);
+    }
+}
+
+#[test]
+fn a_long_verdict_wraps_and_its_rows_are_given_back_only_after_a_while() {
+    let mut app = sized(connected(setup()), SMALL);
+    let mut lock = |second: u64, application: &str| {
+        let mut s = quiet(second);
+        s.workers = Reading::exact(vec![worker_row("w-1", second, 1)], s.taken_at);
+        let application = application.to_owned();
+        let by =
+            RowLocker { pid: Some(7), seconds: Some(30.0), rows: 20, application, ..RowLocker::default() };
+        s.evidence.locked_rows = Reading::exact(LockedRows { seen: 20, by: vec![by] }, s.taken_at);
+        send(&mut app, second as f64, Event::Sample(Box::new(s)));
+        let shown = rows(&app, SMALL);
+        let steps = shown.iter().position(|row| row.contains("all steps")).unwrap();
+        let words = shown[2..steps].join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(words.ends_with(&app.diagnosis(end()).detail), "{words}");
+        steps
+    };
+    let long =
+        lock(END, "the nightly export of all orders to the warehouse of the eastern region, second part");
+    assert!(long > 4);
+    assert_eq!(lock(END + 1, "psql"), long);
+    assert_eq!(lock(END + 20, "psql"), long);
+    assert!(lock(END + 40, "psql") < long);
+}
