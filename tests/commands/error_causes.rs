@@ -8,10 +8,10 @@ use crate::support::queue::{ask, run as sql};
 
 /// A table of one's own. Each job's type says which error it has. Jobs with an even number have a very long trace.
 const JOBS: &str = r#"
-create table tasks (id bigserial primary key, job_type text not null, status text not null default 'failed',
+create table mail_jobs (id bigserial primary key, job_type text not null, status text not null default 'failed',
                     run_at timestamptz not null default now(), finished_at timestamptz default now(),
-                    attempts int not null default 1, last_error text);
-insert into tasks (job_type, last_error)
+                    attempts int not null default 1, last_error text, payload jsonb, locked_by text);
+insert into mail_jobs (job_type, last_error)
 select name, replace(replace(replace(error, '<n>', (400 + n)::text),
          '<python>', E'Traceback (most recent call last):\n' || repeat(E'  File "/app/jobs.py", line 7, in run\n    send()\n', frames)),
          '<java>', repeat(E'\n\tat shop.Job.run(Job.java:7)', frames))
@@ -24,7 +24,7 @@ from (values
   ('login', 'POST https://app:hunter@api.shop.example/orders/<n> failed with status 401'),
   ('down', 'POST https://app:hunter@api.shop.example/orders/<n> failed with status 503')
 ) e(name, error), generate_series(1, 4) n, lateral (select case when n % 2 = 0 then 3000 else 2 end) f(frames);
-insert into tasks (job_type, last_error)
+insert into mail_jobs (job_type, last_error)
 select 'json', jsonb_build_object('backtrace', array_fill('app/jobs/base.rb:7'::text, array[n * n * 50]),
                                   'exception_class', 'BadAddress', 'message', 'user ' || n)
 from generate_series(1, 4) n"#;
@@ -59,14 +59,17 @@ fn assert_grouped(causes: &[Value]) {
 
 #[tokio::test]
 async fn a_guessed_table_has_causes_with_whole_examples() {
-    let scene = Scene::new(JOBS, "update tasks set finished_at = now()
-                                   - case when length(last_error) < 9000 then interval '1 min' else '0' end").await;
+    let scene = Scene::new(JOBS, "update mail_jobs set finished_at = now()
+                                   - case when length(last_error) < 9000 then interval '1 min' else '0' end,
+                              locked_by = 'web-1';
+         insert into mail_jobs (job_type, status, finished_at) values ('card', 'pending', null)").await;
     let causes = causes(&scene, &[]);
     assert_grouped(&causes);
     let example = causes[0]["example"].as_str().unwrap();
     assert!(example.starts_with("Traceback (most recent call last):\n  File"), "{example}");
     assert!(example.contains("\nshop.CardDeclined: order 40") && (7_000..8_200).contains(&example.len()));
     let job = scene.run(&["job", causes[0]["example_id"].as_str().unwrap()]).out;
+    assert!(job.contains("worker    web-1\n"), "{job}");
     assert!(job.contains("it has failed: shop.CardDeclined: order 40"), "{job}");
     assert!(job.contains("    [...]\n") && job.contains("\n    shop.CardDeclined: order 40"), "{job}");
 }
@@ -76,7 +79,7 @@ async fn a_retry_of_a_cause_touches_exactly_its_jobs() {
     let scene = Scene::new(JOBS, "").await;
     assert_eq!(scene.run(&["migrate"]).code, 0);
     let copy = "insert into pgwake.jobs (job_type, status, finished_at, last_error)
-                select job_type, status, finished_at, last_error from tasks";
+                select job_type, status, finished_at, last_error from mail_jobs";
     sql(&scene.client, copy).await;
     assert_grouped(&causes(&scene, &["--queue", "jobs"]));
     let retry = |cause| scene.run(&["job", "retry", "--queue", "jobs", "--yes", "--cause", cause]);

@@ -27,6 +27,8 @@ async fn river_has_a_worker_and_an_error_for_each_attempt() {
     let text = scene.run(&["job", "12"]).out;
     assert!(text.contains("attempt   1 failed, 2026-01-01 00:00:00Z, "), "{text}");
     assert!(text.contains(", on a: first trouble\n") && text.contains("worker    c\n"), "{text}");
+    let ready = job(&scene, "1");
+    assert_eq!([&ready["error"], &ready["error_headline"], &ready["worker"]], [&Value::Null; 3]);
     let many = "update river_job set errors = array(
                   select jsonb_build_object('attempt', n, 'error', 'x') from generate_series(1, 30) n) where id = 12";
     sql(&scene.client, many).await;
@@ -66,8 +68,14 @@ async fn good_jobs_executions_are_read_unless_a_large_table_lacks_its_index() {
 
 #[tokio::test]
 async fn every_log_of_attempts_can_be_read() {
-    for library in ["oban", "awa", "chancy", "bullmq", "underway", "absurd", "hangfire", "django-tasks"] {
-        let scene = Scene::new(fixture(library), "").await;
+    let others = [
+        ("bullmq", include_str!("../peers/fixtures/bullmq.sql")),
+        ("hangfire", include_str!("../peers/fixtures/hangfire.sql")),
+        ("django-tasks", include_str!("../peers/fixtures/django-tasks.sql")),
+    ];
+    let libraries = ["oban", "awa", "chancy", "underway", "absurd"].map(|name| (name, fixture(name)));
+    for (library, tables) in libraries.into_iter().chain(others) {
+        let scene = Scene::new(tables, "").await;
         let ran = scene.run(&["job", "failures", "--json"]);
         let failures: Value = serde_json::from_str(&ran.out).unwrap();
         let id =

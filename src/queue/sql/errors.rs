@@ -34,7 +34,7 @@ impl Types {
         );
         let inner = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      ");
         let excerpt = format!(
-            "(select case when octet_length(e) <= {SHORT} then e\n    \
+            "(select case when e is null or octet_length(e) <= {SHORT} then e\n    \
              when octet_length(e) > {HUGE} and left(e, {START}) !~ ('^[[{{]|' || chr(10)) then left(e, {START})\n    \
              when strpos(e, {frame}) > 0 then concat({python})\n    \
              when left(e, 1) in ('{{', '[') and right(e, 1) in ('}}', ']')\n      \
@@ -48,7 +48,7 @@ impl Types {
     /// An error for people to read. A very long one loses its middle, because a traceback has its exception at the end.
     pub(super) fn full_error(&self, error: &str) -> String {
         self.sendable(format!(
-            "(select case when length(left(e, {FULL_START} + {FULL_END} + 1)) <= {FULL_START} + {FULL_END} then e\n    \
+            "(select case when e is null or length(left(e, {FULL_START} + {FULL_END} + 1)) <= {FULL_START} + {FULL_END} then e\n    \
              else concat_ws(chr(10), left(e, {FULL_START}), {}, right(e, {FULL_END})) end\n   \
              from (select ({error})::text offset 0) pgwake_error(e))",
             literal(GAP.trim())
