@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Aim, Msg, PANE_FROM, Screen, aim_of, can_work_here, start_operation};
+use super::state::{Aim, Msg, Screen, aim_of, can_work_here, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Scope};
@@ -188,7 +188,7 @@ fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         // The Wake-ups screen has no list.
         Action::Filter | Action::Sort => app.screen() != Screen::WakeUps,
         // A wide terminal shows the details anyway.
-        Action::Details => app.screen() != Screen::WakeUps && columns < PANE_FROM,
+        Action::Details => app.screen() != Screen::WakeUps && !app.has_pane(columns),
         Action::Pause => app.list() != List::Leases && app.selected_type().is_some(),
         Action::Payload => app.list() == List::Jobs,
         Action::NextList => {

@@ -90,7 +90,7 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     hints::draw_footer(ui, buf, row(area.height - 1));
     let body = Rect::new(area.x, area.y + top, area.width, area.height - top - 1);
     let body = widgets::guide::draw(ui, buf, body);
-    let body = panes::draw_beside(ui, buf, body);
+    let body = panes::draw_around(ui, buf, body);
     match ui.app.screen() {
         Screen::Overview => screens::overview::draw(ui, buf, body),
         Screen::Jobs => screens::jobs::draw(ui, buf, body),

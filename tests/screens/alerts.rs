@@ -166,7 +166,7 @@ fn the_list_opens_a_runbook_whose_keys_work_and_esc_goes_back() {
 #[test]
 fn an_alert_that_cannot_be_checked_is_unknown_and_says_why() {
     let mut app = no_privilege();
-    for key in [Key::Char('!'), Key::End, Key::Enter] {
+    for key in [Key::Char('!'), Key::Enter] {
         press(&mut app, key);
     }
     let shown = text(&app, END as f64, 120, 60);

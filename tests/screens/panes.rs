@@ -103,3 +103,28 @@ fn a_long_verdict_wraps_and_its_rows_are_given_back_only_after_a_while() {
     assert_eq!(lock(END + 20, "psql"), long);
     assert!(lock(END + 40, "psql") < long);
 }
+
+#[test]
+fn a_cause_shows_its_whole_error_at_every_width() {
+    let mut app = busy();
+    let mut backlog = some_backlog(END);
+    let error = "Traceback (most recent call last):\n  File \"pay.py\", line 7\nKeyError: 'currency'";
+    let (example, example_id) = (Some(error.to_owned()), Some("77".to_owned()));
+    let cause = Cause { cause: "KeyError: *".into(), jobs: 5, example, example_id, ..Cause::default() };
+    backlog.causes = Reading::exact(Causes { causes: vec![cause], seen: 5, more: false }, backlog.taken_at);
+    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    let whole = ["Newest error (job 77)", "│   File \"pay.py\", line 7", "KeyError: 'currency'"];
+    keys(&mut app, "f");
+    assert_shows(&app, WIDE, &whole);
+    assert_shows(&app, SMALL, &["i whole error"]);
+    keys(&mut app, "i");
+    assert_shows(&app, SMALL, &whole);
+}
+
+#[test]
+fn a_tall_terminal_keeps_the_charts_below_a_list() {
+    let mut app = busy();
+    keys(&mut app, "4");
+    assert_shows(&app, (200, 60), &["╭ Workers", "╭ Worker ─", "╭ Waiting jobs"]);
+    assert!(!text(&app, WIDE).contains("Waiting jobs"));
+}

@@ -38,26 +38,30 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     let all = causes(ui);
     let own = all.iter().filter(|cause| cause.types == 1 && cause.job_type == name);
     let cells = page.cells.saturating_sub(7);
-    page.list("Errors of this type only", own, 8, |cause| {
+    page.list("Errors of this type only", own.clone(), 8, |cause| {
         let text = fit_apart(&cause.cause, all.iter().map(|other| other.cause.as_str()), cells);
         let jobs = pad_left(&count(cause.all_jobs()), 6);
         vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
     });
     workers::list_leases(page, "Running now", |lease| lease.job_type == name, |lease| &lease.holder);
     events::list_about(page, name);
+    if let Some(newest) = own.max_by_key(|cause| cause.newest()) {
+        add_example(page, newest, "Newest of these errors");
+    }
     "Job type".to_owned()
 }
 
-/// The number of this type's jobs in one state, with the reason if it's only a lower bound.
+/// The number of this type's jobs in one state, or why it's unknown.
 fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64>) -> String {
     let reading = backlog.jobs_in(state);
     let Some(found) = reading.value() else {
         return format!("— {}", reading.trouble().map(ToString::to_string).unwrap_or_default());
     };
-    let mut text = counted(jobs.unwrap_or(0), "job");
-    if found.more {
-        text += &format!(" among the {} that were counted", count(found.seen));
-    }
+    let mut text = match jobs {
+        None if found.may_miss_types() => format!("unknown: counting stopped at {}", count(found.seen)),
+        Some(jobs) if found.more => format!("at least {}", counted(jobs, "job")),
+        _ => counted(jobs.unwrap_or(0), "job"),
+    };
     if let Some(oldest) = line.oldest.filter(|_| state == JobState::Ready) {
         text += &format!(", the oldest for {}", age(oldest));
     }
@@ -93,7 +97,15 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
         ("first", cause.first.map(when).unwrap_or_default()),
         ("last", cause.newest().map(when).unwrap_or_default()),
     ]);
+    add_example(page, cause, "Newest error");
     "Cause".to_owned()
+}
+
+fn add_example(page: &mut Page<'_>, cause: &Cause, title: &str) {
+    let Some(error) = &cause.example else { return };
+    let of_job = cause.example_id.as_ref().map_or_else(String::new, |id| format!(" (job {id})"));
+    page.heading(&format!("{title}{of_job}"));
+    page.text(error, Role::Text);
 }
 
 pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
@@ -109,7 +121,7 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     page.fields([
         (if is_running { "lease ends" } else { "due" }, clock(job.due.filter(|_| has_due))),
         ("attempts", attempts(job.attempts, job.max_attempts, job.expiries)),
-        ("worker", job.holder.clone().unwrap_or_default()),
+        ("worker", job.holder.as_ref().or_else(|| facts?.ran_by()).cloned().unwrap_or_default()),
         ("created", clock(facts.and_then(|facts| facts.created))),
         ("started", clock(facts.and_then(|facts| facts.started))),
         ("ended", clock(facts.and_then(|facts| facts.finished))),
@@ -120,11 +132,17 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
             page.text(whole, Role::Text);
         }
         (None, Some(start)) => {
-            page.heading("Start of the last error");
+            page.heading("Last error, in one line");
             page.text(start, Role::Text);
         }
         (None, None) => {}
     }
+    let past = facts.and_then(|facts| facts.log.value()).into_iter().flat_map(|log| &log.attempts);
+    page.list("Attempts, newest first", past, 10, |attempt| {
+        let parts = [&attempt.worker, &attempt.outcome, &attempt.error].into_iter().flatten();
+        let text = parts.map(String::as_str).collect::<Vec<_>>().join(" · ");
+        vec![ui.piece(format!("{:8} ", clock(attempt.at)), Role::Dim), ui.piece(text, Role::Text)]
+    });
     workers::add_worker(page, job.holder.as_deref().filter(|_| is_running));
     "Job".to_owned()
 }

@@ -7,10 +7,10 @@ mod sessions;
 mod workers;
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::state::lists::List;
-use super::state::{PANE_FROM, Screen};
+use super::widgets::flow;
 use super::widgets::rows::Rows;
 use super::{Role, Ui, paint};
 use crate::config::keys::Action;
@@ -19,11 +19,25 @@ use page::Page;
 /// The dialog shows at most this many rows.
 const MOST_ROWS: usize = 1_000;
 
-/// Draws the pane on the right of `area` if there's room for it, and returns the area for the lists.
-pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    if area.width < PANE_FROM || matches!(ui.app.screen(), Screen::Overview | Screen::WakeUps) {
+/// Draws the pane and the charts as far as the terminal has room for them, and returns the area for the lists.
+pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+    if !ui.app.has_pane(area.width) {
         return area;
     }
+    let left = draw_beside(ui, buf, area);
+    let rows = ui.app.rows_below_list((buf.area.width, buf.area.height));
+    if rows == 0 || left.height < rows * 2 {
+        return left;
+    }
+    let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
+    let [waiting, rates] = Layout::horizontal([Constraint::Fill(1); 2]).areas(charts);
+    flow::draw_waiting(ui, buf, waiting);
+    flow::draw_rates(ui, buf, rates);
+    lists
+}
+
+/// Draws the pane on the right of `area`, and returns the rest.
+fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let width = (area.width / 5 * 2).min(124);
     let pane = Rect { x: area.right() - width, width, ..area };
     let room = usize::from(pane.height.saturating_sub(2));

@@ -8,7 +8,9 @@ use super::{App, Screen, notice};
 use crate::model::{Intent, JobDetail, JobFacts, JobRow, Now};
 
 /// From this many columns, a pane beside each list shows the details of the selected row.
-pub(crate) const PANE_FROM: u16 = 140;
+const PANE_FROM: u16 = 140;
+/// From this many rows, such a terminal also has the charts below each list.
+const CHARTS_FROM: u16 = 50;
 /// A request without an answer is given up after this long.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -32,6 +34,16 @@ impl SelectedJob {
 }
 
 impl App {
+    /// Whether the screen has a pane in a terminal this wide.
+    pub(crate) fn has_pane(&self, columns: u16) -> bool {
+        columns >= PANE_FROM && !matches!(self.screen, Screen::Overview | Screen::WakeUps)
+    }
+
+    /// Rows for the charts below the list. They depend only on the terminal, so that the list never jumps.
+    pub(crate) fn rows_below_list(&self, (columns, rows): (u16, u16)) -> u16 {
+        if self.has_pane(columns) && rows >= CHARTS_FROM { (rows / 3).min(24) } else { 0 }
+    }
+
     /// Everything about this row of the list of jobs, once it has been read.
     pub(crate) fn facts_of_job(&self, job: &JobRow) -> Option<&JobFacts> {
         self.selected_job.facts.as_deref().filter(|_| self.has_asked_for(job))
@@ -55,7 +67,7 @@ pub(super) fn open(app: &mut App, now: Now) {
 
 /// Requests the selected job if its error is on the screen. Only one request is in flight, however fast the cursor moves.
 pub(super) fn read_selected_job(app: &mut App, now: Now) -> Option<Intent> {
-    let is_shown = app.size.0 >= PANE_FROM || matches!(app.dialog, Some(Dialog::Details { .. }));
+    let is_shown = app.has_pane(app.size.0) || matches!(app.dialog, Some(Dialog::Details { .. }));
     if !is_shown || app.list() != List::Jobs || app.world.link_refusal().is_some() {
         return None;
     }

@@ -41,7 +41,6 @@ mod world;
 
 pub(super) use alert_list::{AlertList, FOLD};
 pub(super) use culprit::{Aim, aim_of};
-pub(super) use details::PANE_FROM;
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
 pub use playback::Playing;

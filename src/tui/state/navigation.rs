@@ -60,7 +60,8 @@ pub(super) fn switch_screen(app: &mut App, by: usize) {
 }
 
 pub(super) fn page_height(app: &App) -> isize {
-    isize::try_from(app.size.1.saturating_sub(LIST_CHROME).max(1)).unwrap_or(1)
+    let taken = LIST_CHROME + app.rows_below_list(app.size) + app.verdict_rows(app.size).saturating_sub(1);
+    isize::try_from(app.size.1.saturating_sub(taken).max(1)).unwrap_or(1)
 }
 
 pub(super) fn move_cursor(app: &mut App, by: isize) {
