@@ -21,8 +21,8 @@ use super::{
 };
 use crate::config::{self, Settings, Target};
 use crate::demo::Demo;
-use crate::model::Sink;
-use crate::operations::{Operator, audit_path};
+use crate::model::{Audited, Sink};
+use crate::operations::{Operator, audit_path, operator_name};
 use crate::postgres::{ListenConfig, Listener};
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
@@ -158,7 +158,7 @@ fn why_read_only(args: &DashboardArgs, settings: &Settings, target: Option<&Targ
 }
 
 pub(super) fn run_dashboard(
-    setup: state::Setup,
+    mut setup: state::Setup,
     mut options: ScreenOptions,
     mut network: Network,
     events: Arc<EventBuffer>,
@@ -166,6 +166,7 @@ pub(super) fn run_dashboard(
 ) -> Outcome {
     // Install the panic hook before any other thread starts, so that no panic message is printed over the screen.
     crate::tui::terminal::watch_panics();
+    setup.operator = operator_name();
     let (intents, received) = mpsc::channel(64);
     let (leave, left) = watch::channel(false);
     let (done, ended) = std_mpsc::channel::<()>();
@@ -248,7 +249,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         setup.profiles.clone(),
         // Not set for a standby: the standby rejects writes itself, and may be promoted later.
         setup.read_only.clone(),
-        "from the dashboard".to_owned(),
+        Audited::FROM_DASHBOARD.to_owned(),
         audit_path(),
         sink.clone(),
     );
@@ -273,7 +274,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let (watching, is_watching) = watch::channel(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
     let (reads, to_read) = mpsc::channel(16);
-    let slow = SlowSampler::new(setup).run(sink.clone(), to_read, leave.clone());
+    let slow = SlowSampler::for_dashboard(setup, sampler.shown().subscribe());
+    let slow = slow.run(sink.clone(), to_read, leave.clone());
     let runner = IntentRunner {
         operator,
         worker,

@@ -14,6 +14,7 @@ use futures_util::StreamExt;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
+use super::keepsakes::{self, Saving};
 use super::signals::{Request, Signals};
 use super::source::{Live, Recorder, Source};
 use crate::config::Keymap;
@@ -142,6 +143,7 @@ pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(
         rang: None,
         zones: tui::Zones::default(),
         own_intents: Vec::new(),
+        saving: Saving::default(),
     };
     for text in options.notes {
         event_loop
@@ -195,6 +197,7 @@ struct EventLoop {
     zones: tui::Zones,
     /// Intents that the loop itself carries out.
     own_intents: Vec<Intent>,
+    saving: Saving,
 }
 
 impl EventLoop {
@@ -271,6 +274,11 @@ impl EventLoop {
         for intent in std::mem::take(&mut self.own_intents) {
             match intent {
                 Intent::Copy(text) => guard.copy(&text)?,
+                Intent::Report(text) => {
+                    guard.copy(&text)?;
+                    self.add_event(keepsakes::save_report(&text));
+                }
+                Intent::SaveRecording => self.save_recording(),
                 Intent::Redraw => guard.redraw()?,
                 Intent::Alarm => {
                     let now = self.start.elapsed();
@@ -284,6 +292,15 @@ impl EventLoop {
             }
         }
         Ok(())
+    }
+
+    fn save_recording(&mut self) {
+        let Source::Live(live) = &self.source else {
+            return self.add_refusal("save a recording", "this is one already");
+        };
+        if let Err(e) = self.saving.start(live.setup.clone(), self.app.memory(), live.events.clone()) {
+            self.add_refusal("save a recording", &e.to_string());
+        }
     }
 
     /// Pauses the network thread, gives the terminal back to the shell, and suspends the program until SIGCONT.
@@ -377,7 +394,8 @@ impl EventLoop {
     fn update_at(&mut self, msg: Msg, now: Now) {
         self.pace.changed();
         for intent in state::update(&mut self.app, msg, now) {
-            if matches!(intent, Intent::Copy(_) | Intent::Redraw | Intent::Suspend | Intent::Alarm) {
+            let is_saving = matches!(intent, Intent::Copy(_) | Intent::Report(_) | Intent::SaveRecording);
+            if is_saving || matches!(intent, Intent::Redraw | Intent::Suspend | Intent::Alarm) {
                 self.own_intents.push(intent);
             } else if let Err(why) = self.source.send(intent) {
                 self.add_refusal("this", why);

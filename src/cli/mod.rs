@@ -16,6 +16,7 @@ mod first_contact;
 mod handler;
 mod intents;
 mod job;
+mod keepsakes;
 mod leases;
 mod logging;
 mod man;

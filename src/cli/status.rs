@@ -7,6 +7,8 @@ use tokio::time::sleep;
 
 use super::watched::Watched;
 use super::{Connect, Outcome, first_contact, print_to_reader, sampler_setup};
+use crate::export::report::{self, Report};
+use crate::operations::operator_name;
 use crate::text::parse_time;
 use crate::{export, queue};
 
@@ -20,6 +22,9 @@ pub struct StatusArgs {
     /// Print JSON: one object with an entry per queue.
     #[arg(long)]
     pub json: bool,
+    /// Print a short report for a chat or a ticket: verdict, since when, figures, evidence, and what was done.
+    #[arg(long, conflicts_with_all = ["json", "watch"])]
+    pub markdown: bool,
     /// Print a sample every interval until interrupted.
     #[arg(long)]
     pub watch: bool,
@@ -40,6 +45,13 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
             Box::pin(Watched::in_full(connect, setup.clone())).await?
         }
     };
+    Box::pin(watched.read_pasts(args.markdown)).await;
+    if args.markdown {
+        let audited = watched.sampler.read_audit().await;
+        let (server, by) = (watched.sampler.server(), operator_name());
+        let report = report::of_samples(server, &watched.samples, &watched.tracker, audited.as_deref());
+        return print_to_reader(&Report { written_by: &by, ..report }.markdown()).map(drop);
+    }
     let mut last_backlog = Instant::now();
     let mut last_types = last_backlog;
     loop {

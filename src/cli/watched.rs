@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 use tokio::try_join;
 
 use super::{Connect, Failure, connect_sampler, settings};
-use crate::diagnosis::Tracker;
+use crate::diagnosis::{Level, Tracker};
 use crate::model::{Event, Sample};
 use crate::postgres::{Error, ListenConfig, ListenState, Listener};
 use crate::queue;
@@ -23,6 +23,9 @@ const LISTEN_WITHIN: Duration = Duration::from_secs(5);
 
 /// How often one sample starts again because the queues have changed.
 const MAX_REOPENS: usize = 3;
+
+/// The last hour is read for this many queues.
+const MAX_PASTS: usize = 8;
 
 /// Number of wake-ups per channel.
 type Heard = HashMap<String, u64>;
@@ -95,6 +98,18 @@ impl Watched {
             self.sample().await?;
         }
         Ok(())
+    }
+
+    /// Reads the last hour of the queues in trouble, so that their verdicts can say since when. `of_any`: of others, too.
+    pub(super) async fn read_pasts(&mut self, of_any: bool) {
+        let level = |sample: &Sample| self.tracker.diagnose(sample).level;
+        let mut wanted: Vec<&Sample> =
+            self.samples.iter().filter(|s| of_any || level(s) >= Level::Warn).collect();
+        wanted.sort_by_cached_key(|sample| std::cmp::Reverse(level(sample)));
+        for sample in wanted.into_iter().take(MAX_PASTS) {
+            let hour = self.sampler.read_last_hour(&sample.queue).await;
+            hour.into_iter().for_each(|hour| self.tracker.set_last_hour(hour));
+        }
     }
 
     /// Opens the queues again if some have come or gone.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
+use super::onset::{self, Since, Watched};
 use super::series::Series;
 use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
 use crate::text::{age, clean, counted, rate};
@@ -30,6 +31,8 @@ pub struct Diagnosis {
     pub level: Level,
     pub headline: String,
     pub detail: String,
+    /// When the problem began. `None` if there is none.
+    pub since: Option<Since>,
 }
 
 fn answer(
@@ -38,7 +41,7 @@ fn answer(
     headline: impl Into<String>,
     detail: impl Into<String>,
 ) -> Diagnosis {
-    Diagnosis { name, level, headline: headline.into(), detail: detail.into() }
+    Diagnosis { name, level, headline: headline.into(), detail: detail.into(), since: None }
 }
 
 /// Reports the most serious problem or, if there is none, how well work is getting done.
@@ -51,7 +54,7 @@ pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
         return answer("connecting", Level::Unknown, headline, "nothing is known yet");
     };
     let facts = Facts { trend: e.series.trend(e.mono), ..facts };
-    let mut found = worst_finding(facts, e.alerts).unwrap_or_else(|| flow(facts));
+    let mut found = worst_finding(facts, e).unwrap_or_else(|| flow(facts));
     let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
     let paused = match names.as_slice() {
         [] => return found,
@@ -108,8 +111,8 @@ pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding
     found
 }
 
-fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
-    let found = problems(facts, alerts);
+fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>) -> Option<Diagnosis> {
+    let found = problems(facts, e.alerts);
     let (finding, judged) = found.first()?;
     // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
     if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {
@@ -123,7 +126,15 @@ fn worst_finding(facts: Facts<'_>, alerts: &QueueAlerts) -> Option<Diagnosis> {
     let also = found.get(1).filter(|(_, judged)| judged.verdict == Verdict::Bad);
     let also = also
         .map_or_else(String::new, |(finding, judged)| format!(" · also: {}", finding.title_for(judged)));
-    Some(answer(finding.name, finding.level, finding.title_for(judged), format!("{}{also}", judged.detail)))
+    let watched = Watched {
+        phase: e.alerts.all().find(|(alert, _)| alert == finding).map(|(_, state)| state.phase)?,
+        seconds: e.series.length(e.mono).as_secs_f64() - facts.age_s,
+        past: e.series.past(),
+    };
+    Some(Diagnosis {
+        since: Some(onset::find(facts, finding, judged, watched)),
+        ..answer(finding.name, finding.level, finding.title_for(judged), format!("{}{also}", judged.detail))
+    })
 }
 
 fn flow(facts: Facts<'_>) -> Diagnosis {

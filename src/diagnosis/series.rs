@@ -1,9 +1,10 @@
 //! A bounded history of figures, with gaps kept as gaps.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::model::{Sample, TableRates};
+use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
 
 /// Number of points to keep: an hour at one sample per second, about 500 kB.
 const KEEP: usize = 3600;
@@ -81,9 +82,72 @@ pub struct Series {
     points: VecDeque<Point>,
     /// The rates that the newest sample has from the table's own times.
     of_table: Option<TableRates>,
+    /// The time before the first point, and when it was read (monotonic).
+    past: Option<(Arc<Reading<Rebuilt>>, Duration)>,
+}
+
+/// One column of a chart.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Column {
+    pub value: Option<f64>,
+    /// Whether it's from before the first sample, and was rebuilt from the table.
+    pub is_rebuilt: bool,
 }
 
 impl Series {
+    pub(crate) fn set_past(&mut self, past: Reading<Rebuilt>, at: Duration) {
+        self.past = Some((Arc::new(past), at));
+    }
+
+    pub(crate) fn past(&self) -> Option<&Reading<Rebuilt>> {
+        self.past.as_ref().map(|(past, _)| past.as_ref())
+    }
+
+    /// Seconds that a chart could fill, from samples and from the table.
+    pub(crate) fn known_s(&self, now: Duration) -> f64 {
+        let past = self.past.as_ref().and_then(|(past, at)| {
+            let length = Some(past.value()?.length_s()).filter(|length| *length > 0.0)?;
+            Some(length + now.as_secs_f64() - at.as_secs_f64())
+        });
+        self.length(now).as_secs_f64().max(past.unwrap_or(0.0))
+    }
+
+    /// [`Series::columns`], with the time before the first sample filled from the table.
+    pub(crate) fn chart(
+        &self,
+        curve: Curve,
+        columns: usize,
+        width: Duration,
+        now: Duration,
+    ) -> Vec<Column> {
+        let first = self.points.front().map_or(now, |first| first.at).as_secs_f64();
+        let width_s = width.as_secs_f64().max(0.001);
+        let newest = (now.as_secs_f64() / width_s).floor();
+        let column = |(at, value): (usize, Option<f64>)| {
+            let from = (newest - (columns - 1 - at) as f64) * width_s;
+            let is_before = value.is_none() && from < first;
+            let rebuilt = is_before.then(|| self.rebuilt(curve, from, from + width_s)).flatten();
+            Column { value: value.or(rebuilt), is_rebuilt: rebuilt.is_some() }
+        };
+        self.columns(curve, columns, width, now).into_iter().enumerate().map(column).collect()
+    }
+
+    /// The value of `curve` between two monotonic times, which are negative before the program started.
+    fn rebuilt(&self, curve: Curve, from: f64, to: f64) -> Option<f64> {
+        let (past, at) = self.past.as_ref()?;
+        let stretch_of = |time: f64| (at.as_secs_f64() - time).max(0.0) / Stretch::SECONDS;
+        let (first, end) = (stretch_of(to) as usize, stretch_of(from).ceil() as usize);
+        let stretches = past.value()?.stretches.iter().take(end).skip(first);
+        let of: fn(&Stretch) -> Option<u64> = match curve {
+            Curve::Ready => return stretches.filter_map(|s| s.waiting).max().map(|jobs| jobs as f64),
+            Curve::Arrived => |s| s.arrived,
+            Curve::Done => |s| s.done,
+            Curve::Failed => |s| s.failed,
+            Curve::OldestReady | Curve::WakeUps => return None,
+        };
+        mean(&stretches.filter_map(of).map(|jobs| jobs as f64 / Stretch::SECONDS).collect::<Vec<_>>())
+    }
+
     /// Adds the current readings of a sample that arrived at `at`. `wakeups` is the number of wake-ups per second since
     /// the previous sample.
     pub fn push(&mut self, sample: &Sample, wakeups: Option<f64>, at: Duration) {

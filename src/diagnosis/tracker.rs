@@ -9,7 +9,7 @@ use super::finding::Finding;
 use super::headline::{Diagnosis, Inputs, diagnose};
 use super::series::{Curve, Series};
 use crate::config::Thresholds;
-use crate::model::{Backlog, LinkState, QueueFacts, Sample};
+use crate::model::{Backlog, LastHour, LinkState, QueueFacts, Sample};
 
 /// Alerts, rates and backlogs of several queues since the first sample.
 #[derive(Clone, Debug, Default)]
@@ -47,6 +47,16 @@ impl Tracker {
     /// Sets the figures of a queue that are read less often.
     pub fn set_backlog(&mut self, backlog: Backlog) {
         self.backlogs.insert(backlog.queue.clone(), backlog);
+    }
+
+    pub(crate) fn set_last_hour(&mut self, hour: LastHour) {
+        let at = hour.rebuilt.at().map_or(0, |at| at.timestamp_millis());
+        let series = &mut self.queues.entry(hour.queue).or_default().1;
+        series.set_past(hour.rebuilt, Duration::from_millis(at.unsigned_abs()));
+    }
+
+    pub(crate) fn series(&self, queue: &str) -> Option<&Series> {
+        self.queues.get(queue).map(|(_, series)| series)
     }
 
     /// Replaces only the ready jobs by type.

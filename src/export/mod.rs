@@ -1,11 +1,13 @@
 //! Output for people and programs outside the screen: text, JSON, the worker's log, and metrics over HTTP.
 
 pub mod doctor;
+pub(crate) mod happenings;
 pub mod http;
 mod json;
 mod log;
 pub mod metrics;
 mod old_keys;
+pub(crate) mod report;
 mod text;
 
 pub use json::{lease, status};

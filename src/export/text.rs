@@ -3,14 +3,24 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use chrono::{DateTime, Utc};
+
 use super::log::reconnect_text;
 use crate::diagnosis::series::Curve;
-use crate::diagnosis::{FINDINGS, Facts, Tracker, Verdict, is_server_wide};
+use crate::diagnosis::{FINDINGS, Facts, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, describe_unlisted};
 use crate::text::{age, ago, attempts, count, counted, fit, fit_middle, pad_left, percent, rate};
 
+pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
+
+/// `since 03:07:12 UTC (5m02s)`, with the date if it's another day.
+pub(super) fn since_text(since: Since, now: DateTime<Utc>) -> String {
+    let format = if since.at.date_naive() == now.date_naive() { "%H:%M:%S UTC" } else { DATE_AND_TIME };
+    since.describe(&since.at.format(format).to_string(), now)
+}
+
 /// A figure with its quality: `1,204`, `>=10,000`, `~412/s`, `- (no privilege)`.
-fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
+pub(super) fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
     let Some(value) = r.value() else {
         return match r.trouble() {
             Some(why) => format!("- ({why})"),
@@ -43,7 +53,8 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let guessed = if is_guessed { " (guessed, watching only)" } else { "" };
         let _ = writeln!(out, "\n{}{guessed}: {}", s.queue, found.headline.to_uppercase());
         let _ = writeln!(out, "  {}", found.detail);
-        let _ = writeln!(out, "  at {}", s.taken_at.format("%Y-%m-%d %H:%M:%S UTC"));
+        let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
+        let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
         let flow = |r: &Reading<f64>, of| figure(r, |r| rate(tracker.rate(s, of).unwrap_or(*r)));
         let alive = s.workers_alive();
         let rows = [
@@ -178,7 +189,6 @@ pub fn leases(samples: &[Sample]) -> String {
 mod tests {
     use super::*;
     use crate::model::Trouble;
-    use chrono::DateTime;
 
     #[test]
     fn figures_show_their_quality() {

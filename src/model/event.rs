@@ -4,8 +4,8 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Backlog, BudgetState, ClaimOutcome, Ended, Guide, JobDetail, JobList, Moments, Preview, Sample,
-    ScanReason, Server, TableEvent,
+    Audited, Backlog, BudgetState, ClaimOutcome, Ended, Guide, JobDetail, JobList, LastHour, Moments,
+    Preview, Sample, ScanReason, Server, TableEvent,
 };
 
 /// Why a session ended or couldn't start.
@@ -227,6 +227,11 @@ pub enum Event {
     /// The dashboard's worker has a handler now.
     #[doc(hidden)]
     Handler(FoundHandler),
+    #[doc(hidden)]
+    LastHour(Box<LastHour>),
+    /// New entries of the audit tables, oldest first. The first such event may be empty, and shows that there are tables.
+    #[doc(hidden)]
+    Audited(Vec<Audited>),
     /// The plan of a claim. Only old recordings have it.
     Plan(serde_json::Value),
 }

@@ -50,6 +50,10 @@ pub enum Intent {
     Lesson(Option<Lesson>),
     /// Copy a text to the clipboard. The screen's main loop does this.
     Copy(String),
+    /// Copy the hand-over report to the clipboard, and keep it in a file. The screen's main loop does this.
+    Report(String),
+    /// Write what's in memory as a recording. The screen's main loop does this.
+    SaveRecording,
     /// Draw the whole screen again. The screen's main loop does this.
     Redraw,
     /// Suspend the program, as Ctrl-Z does in a shell. The screen's main loop does this.

@@ -12,6 +12,7 @@ mod event;
 mod evidence;
 mod fault;
 mod intent;
+mod last_hour;
 mod lease;
 mod lesson;
 mod libpq_keyword;
@@ -44,6 +45,8 @@ pub use evidence::*;
 pub use fault::*;
 #[doc(hidden)]
 pub use intent::*;
+#[doc(hidden)]
+pub use last_hour::*;
 #[doc(hidden)]
 pub use lease::*;
 #[doc(hidden)]

@@ -7,6 +7,9 @@ use super::text_enum::text_enum;
 /// Most queues of one kind that pgwake reads: its own, or those of one library. A queue that the user names is always read.
 pub const MAX_QUEUES: i64 = 1_000;
 
+/// Up to this many queues are all read alike. Among more, the one on the screen is read in more detail.
+pub(crate) const FEW_QUEUES: usize = 4;
+
 /// Says that `unlisted` queues aren't read. `None` if there are none.
 pub(crate) fn describe_unlisted(unlisted: u64) -> Option<String> {
     let (queues, are) = if unlisted == 1 { ("queue", "isn't") } else { ("queues", "aren't") };

@@ -6,6 +6,7 @@
 mod activity;
 mod activity_plan;
 mod attempts;
+mod audit_trail;
 mod causes;
 mod check_plans;
 mod claim;
@@ -21,6 +22,7 @@ mod history;
 mod inspect;
 mod job_actions;
 mod job_log;
+mod last_hour;
 mod later_types;
 mod library_workers;
 mod listing;
@@ -35,6 +37,7 @@ mod postponed;
 pub mod profile;
 mod prune;
 mod read;
+mod rebuild;
 mod recognize;
 mod releases;
 mod scratch;
@@ -49,6 +52,7 @@ mod workers;
 use std::sync::Arc;
 
 pub(crate) use activity_plan::ActivityPlan;
+pub(crate) use audit_trail::AuditTrail;
 #[doc(hidden)]
 pub use check_plans::CheckedStatement;
 pub use claim::Job;

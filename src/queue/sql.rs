@@ -9,6 +9,7 @@ mod finish;
 mod history;
 mod job_actions;
 mod job_timings;
+mod last_hour;
 mod later_types;
 mod library;
 mod other_states;

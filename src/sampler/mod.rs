@@ -6,6 +6,7 @@ mod event_buffer;
 mod fast;
 mod leases;
 mod locks;
+mod looking_back;
 mod low_mark;
 mod opened;
 mod other_states;

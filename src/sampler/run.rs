@@ -12,17 +12,18 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use super::activity::{ActivityWatch, Context};
 use super::fast::{Histories, Rewinds, run_pass};
+use super::looking_back::read_last_hour;
 use super::opened::{Opened, Setup, open};
 use super::queue_changes::describe_changes;
 use super::slow::read_for_findings;
 use super::standby::Lag;
 use crate::config::Sampling;
 use crate::model::{
-    Backlog, Cost, ErrorDetails, Event, Link, Note, Reading, Sample, Server, Sink, Trouble, WorkerRow,
-    describe_unlisted,
+    Audited, Backlog, Cost, ErrorDetails, Event, LastHour, Link, Note, Reading, Sample, Server, Sink,
+    Trouble, WorkerRow, describe_unlisted,
 };
 use crate::postgres::{Backoff, Error, sqlstate};
-use crate::queue::{self, BATCH, Queue, QueueError};
+use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
 const MAX_STATEMENTS: u32 = 9;
@@ -153,6 +154,19 @@ impl Sampler {
             backlogs.extend(join_all(reads).await);
         }
         backlogs
+    }
+
+    /// Rebuilds the last hour of the queue with this name.
+    pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
+        let queue = self.open.queues.iter().find(|queue| queue.name() == name)?;
+        Some(read_last_hour(&self.open.session, queue).await)
+    }
+
+    /// What people did in the last hour. `None` if the database has no audit table that this role may read.
+    pub(crate) async fn read_audit(&self) -> Option<Vec<Audited>> {
+        let session = &self.open.session;
+        let mut trail = AuditTrail::find(session).await.ok().filter(|trail| !trail.is_empty())?;
+        Some(trail.read_new(session).await)
     }
 
     async fn read_batch(&mut self, queues: &[Queue], checks_access: bool) -> Result<Vec<Sample>, Error> {

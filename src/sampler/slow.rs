@@ -14,6 +14,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::fast::reading;
+use super::looking_back::LookingBack;
 use super::opened::{Opened, Setup, open};
 use super::server_figures::Clock;
 use super::{server_figures, standby, vacuum_blockers};
@@ -54,6 +55,7 @@ pub struct SlowSampler {
     counting_took: Duration,
     /// The shortest pause that keeps full passes within the sampling budget.
     full_rest: Duration,
+    looking_back: Option<LookingBack>,
 }
 
 /// Whether the failure causes are stale: they cover more jobs than are still failed, as happens after a retry.
@@ -72,7 +74,13 @@ impl SlowSampler {
             last: HashMap::new(),
             counting_took,
             full_rest,
+            looking_back: None,
         }
+    }
+
+    /// Also reads the past of the queues, and follows the audit tables. `shown` has the queue on the screen.
+    pub(crate) fn for_dashboard(setup: Setup, shown: watch::Receiver<Option<String>>) -> Self {
+        Self { looking_back: Some(LookingBack::new(shown)), ..Self::new(setup) }
     }
 
     pub async fn run(
@@ -111,6 +119,9 @@ impl SlowSampler {
                     next = full_at.min(now + COUNT_EVERY.max(self.counting_took * COUNT_SHARE));
                     for backlog in read.unwrap_or_default() {
                         sink.emit(Event::Backlog(Box::new(backlog)));
+                    }
+                    if let (Some(looking_back), Some(open)) = (&mut self.looking_back, &self.open) {
+                        Box::pin(looking_back.read(open, sink.as_ref())).await;
                     }
                 }
             }

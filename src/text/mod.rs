@@ -4,6 +4,7 @@
 
 mod apart;
 mod clean;
+mod credentials;
 mod encoding;
 pub(crate) mod error;
 mod format;
@@ -15,6 +16,7 @@ mod width;
 
 pub(crate) use apart::fit_apart;
 pub use clean::{clean, clean_block};
+pub(crate) use credentials::without_credentials;
 pub(crate) use encoding::{BYTE_ORDER_MARK, IS_UTF16, decode, is_utf16};
 pub(crate) use format::job_name;
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};

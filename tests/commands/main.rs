@@ -21,6 +21,7 @@ mod error_causes;
 mod failures;
 mod first_contact;
 mod guessed_tables;
+mod hand_over;
 mod inputs;
 mod job;
 mod job_log;

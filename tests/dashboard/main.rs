@@ -11,6 +11,7 @@ mod support;
 
 mod guessed;
 mod jobs;
+mod on_call;
 mod replay;
 mod screen;
 mod shell;

@@ -25,6 +25,9 @@ pub(in crate::queue) struct ActivityStatements {
     pub overdue: String,
     pub became_due: String,
     pub workers: String,
+    /// The last hour where no attempts can be read, so that only the waiting jobs are known.
+    pub hour_without_attempts: String,
+    pub ages: String,
 }
 
 #[derive(Clone, Debug)]
@@ -68,6 +71,8 @@ impl LibraryBuilder<'_> {
             overdue: self.overdue(),
             became_due: self.became_due(missing),
             workers: self.workers(),
+            hour_without_attempts: self.last_hour(&[], missing),
+            ages: self.ages(),
         }
     }
 
@@ -91,7 +96,12 @@ impl LibraryBuilder<'_> {
     }
 
     /// A library's own index gives the order of its claims, and sorting by due time would read all ready jobs.
-    fn cheap_order(&self, source: &RowSource, state: JobState, missing: &MissingFigures) -> String {
+    pub(super) fn cheap_order(
+        &self,
+        source: &RowSource,
+        state: JobState,
+        missing: &MissingFigures,
+    ) -> String {
         let is_by_due =
             state == JobState::Scheduled || state == JobState::Ready && self.p.library.is_none();
         if is_by_due { self.order_by(source, state, missing) } else { String::new() }

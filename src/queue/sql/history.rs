@@ -12,6 +12,8 @@ const ATTEMPTS: &str = include_str!("activity/attempts.sql");
 pub(in crate::queue) struct HistorySource {
     /// $1 limit of rows from each source, $2 limit of types.
     pub statement: String,
+    /// The same attempts over time. $1 limit of rows from each source.
+    pub last_hour: String,
     /// The part of the statement that may lack an index. `None` if the primary key is enough.
     pub trial: Option<String>,
     /// Whether it's only worth using if an index has its order.
@@ -28,37 +30,40 @@ impl LibraryBuilder<'_> {
     /// The ways to read attempts, the best first. The last one has only the jobs that wait for a retry.
     pub(super) fn history_sources(&self, missing: &MissingFigures) -> Vec<HistorySource> {
         let described = self.l.history.iter().map(|history| HistorySource {
-            statement: self.attempts(Some(history), missing),
             trial: Some(history.select.clone()),
-            needs_order: false,
             is_whole: true,
             has_successes: true,
             may_delete: history.may_delete,
+            ..self.history_source(Some(history), missing)
         });
         let has_successes = self.has_state_in_table(JobState::Done) && self.l.job.finished_at.is_some();
         let derived = |select: String, is_whole: bool| HistorySource {
             trial: is_whole.then(|| select.clone()),
-            statement: self.attempts(Some(&HistorySql { select, ..HistorySql::default() }), missing),
-            needs_order: false,
             is_whole,
             has_successes,
             may_delete: true,
+            ..self.history_source(Some(&HistorySql { select, ..HistorySql::default() }), missing)
         };
         let by_time = self.newest_by_time().map(|select| derived(select, true));
         let by_key = self.newest_by_key(missing).map(|select| derived(select, false));
         let by_time = by_time.map(|source| HistorySource { needs_order: by_key.is_some(), ..source });
-        let retries = HistorySource { statement: self.attempts(None, missing), ..HistorySource::default() };
+        let retries = self.history_source(None, missing);
         let all = described.chain(by_time).chain(by_key).chain([retries]);
         all.filter(|source| !source.statement.is_empty()).collect()
     }
 
-    fn attempts(&self, history: Option<&HistorySql>, missing: &MissingFigures) -> String {
+    fn history_source(&self, history: Option<&HistorySql>, missing: &MissingFigures) -> HistorySource {
         let has_retries = history.is_some_and(|history| history.has_retries);
         let mut sources: Vec<String> = history.iter().map(|history| self.ended(&history.select)).collect();
         sources.extend(self.retrying(has_retries, missing));
         if sources.is_empty() {
-            return String::new();
+            return HistorySource::default();
         }
+        let (statement, last_hour) = (self.attempts(&sources), self.last_hour(&sources, missing));
+        HistorySource { statement, last_hour, ..HistorySource::default() }
+    }
+
+    fn attempts(&self, sources: &[String]) -> String {
         let fixed = ATTEMPTS
             .replace("{rate_span}", &Attempts::RATE_SPAN_S.to_string())
             .replace("{lately}", &Attempts::LATELY_S.to_string())

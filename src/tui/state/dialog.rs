@@ -55,6 +55,11 @@ pub enum Dialog {
         /// If set, the dialog asks for confirmation, and Enter sends this intent.
         intent: Option<Intent>,
     },
+    /// The hand-over report, as Markdown.
+    Report {
+        text: String,
+        top: usize,
+    },
     Alerts {
         /// Index of the selected alert, or `usize::MAX` for the row of the folded ones.
         at: usize,
@@ -99,7 +104,10 @@ impl Dialog {
     /// First visible row of a text that scrolls.
     pub(super) fn top(&mut self) -> Option<&mut usize> {
         match self {
-            Self::Help { top } | Self::Details { top } | Self::Runbook { top, .. } => Some(top),
+            Self::Help { top }
+            | Self::Details { top }
+            | Self::Report { top, .. }
+            | Self::Runbook { top, .. } => Some(top),
             Self::Job(view) => Some(&mut view.top),
             _ => None,
         }
@@ -121,6 +129,7 @@ impl Dialog {
         match self {
             Self::Help { .. } if is(Action::Help) => Outcome::Close,
             Self::Palette(palette) => palette.key(key),
+            Self::Report { .. } => close_on_any_leave(key),
             Self::Worker(line) if key == Key::Enter => Outcome::Run(Item::LeasesOf(line.name.clone())),
             Self::Worker(line) if is(Action::Copy) => Outcome::Copy("the worker's name", line.name.clone()),
             Self::Worker(_) if is(Action::Job(JobAction::Release)) => Outcome::CloseAndHandle,

@@ -40,6 +40,8 @@ pub struct Line {
     pub alert: Option<&'static str>,
     /// Queue and id of the job that the line is about.
     pub job: Option<(String, String)>,
+    /// Whether it's an action that wasn't done in this dashboard.
+    pub(super) is_by_other: bool,
     fold: Option<Fold>,
 }
 
@@ -54,6 +56,8 @@ struct Fold {
 pub struct Log {
     lines: VecDeque<Line>,
     next: u64,
+    /// When an action of this dashboard last made progress (monotonic).
+    pub(super) last_acted: Option<Duration>,
 }
 
 impl Log {
@@ -91,22 +95,50 @@ impl Log {
     }
 
     fn add(&mut self, now: Now, tone: Tone, text: String, fold: Option<Fold>) {
-        let (wall, at) = (now.wall, now.mono);
-        self.lines.push_back(Line {
-            seq: self.next,
-            wall,
-            at,
-            tone,
-            text,
-            times: 1,
-            alert: None,
-            job: None,
-            fold,
-        });
-        self.next += 1;
-        while self.lines.len() > KEEP {
+        self.add_at(self.lines.len(), now, tone, text).fold = fold;
+    }
+
+    /// Adds a line on something that happened at an earlier time.
+    pub(super) fn insert(&mut self, when: Now, tone: Tone, text: String) -> &mut Line {
+        let is_later = |line: &Line| line.at > when.mono || line.at == when.mono && line.wall > when.wall;
+        let place = self.lines.iter().rposition(|line| !is_later(line)).map_or(0, |before| before + 1);
+        self.add_at(place, when, tone, text)
+    }
+
+    /// Adds somebody else's action, or adds its jobs to a line from the same minute with the same key.
+    pub(super) fn insert_sum(&mut self, when: Now, key: String, jobs: u64, text: impl Fn(u64) -> String) {
+        let is_near =
+            |line: &&mut Line| (when.wall - line.wall).abs().to_std().is_ok_and(|d| d <= FOLD_WITHIN);
+        for line in self.lines.iter_mut().rev().filter(is_near) {
+            if let Some(fold) = line.fold.as_mut().filter(|fold| fold.key == key) {
+                fold.jobs += jobs;
+                line.text = text(fold.jobs);
+                return;
+            }
+        }
+        let line = self.insert(when, Tone::Action, text(jobs));
+        (line.is_by_other, line.fold) = (true, Some(Fold { key, jobs }));
+    }
+
+    /// Whether an action of this dashboard, whose line starts like this, ended lately.
+    pub(super) fn has_own(&self, start: &str, within: Duration, now: Now) -> bool {
+        let mut lately = self.newest().take_while(|line| line.at + within >= now.mono);
+        lately.any(|line| line.tone == Tone::Action && !line.is_by_other && line.text.starts_with(start))
+    }
+
+    fn add_at(&mut self, place: usize, Now { wall, mono: at }: Now, tone: Tone, text: String) -> &mut Line {
+        let is_full = self.lines.len() >= KEEP;
+        if is_full {
             self.lines.pop_front();
         }
+        let (seq, place) = (self.next, place.saturating_sub(usize::from(is_full)));
+        self.next += 1;
+        let (alert, job, fold) = (None, None, None);
+        self.lines.insert(
+            place,
+            Line { seq, wall, at, tone, text, times: 1, alert, job, is_by_other: false, fold },
+        );
+        &mut self.lines[place]
     }
 
     /// Adds an event to a recent line with the same key, or as a new line. `text` gets the number of events and the
@@ -168,6 +200,9 @@ impl Log {
     }
 
     fn record_action(&mut self, event: &ActionEvent, now: Now) {
+        if matches!(event, ActionEvent::Progress(_) | ActionEvent::Step(_) | ActionEvent::Ended(_)) {
+            self.last_acted = Some(now.mono);
+        }
         let (tone, text) = match event {
             ActionEvent::Preview(_) | ActionEvent::Progress(_) | ActionEvent::Step(_) => return,
             ActionEvent::Ended(ended) => {

@@ -125,6 +125,10 @@ impl History {
         self.0.front().map(|m| (m.at, m.wall))
     }
 
+    pub(super) fn times(&self) -> impl Iterator<Item = Duration> {
+        self.0.iter().map(|m| m.at)
+    }
+
     pub fn before(&self, at: Duration) -> Option<Duration> {
         self.0.iter().map(|m| m.at).rfind(|m| *m < at)
     }

@@ -16,11 +16,14 @@ pub mod dialog;
 mod embedded_worker;
 pub mod events;
 mod guide;
+mod hand_over;
 pub mod history;
 mod incoming;
 mod jobs;
 pub mod lists;
+mod memory;
 mod navigation;
+mod on_record;
 pub mod operation_popup;
 pub mod outcome;
 pub mod playback;
@@ -43,6 +46,7 @@ pub(super) use alert_list::{AlertList, FOLD};
 pub(super) use culprit::{Aim, aim_of};
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
+pub(crate) use memory::Memory;
 pub use playback::Playing;
 pub use setup::{Setup, WorkerSetup};
 pub use time::Past;
@@ -109,6 +113,9 @@ pub struct App {
     /// The data and time that the screen shows while it's frozen.
     frozen: Option<Box<(World, Now)>>,
     past: Past,
+    journal: memory::Journal,
+    /// Seconds that the charts show, if a person has chosen that.
+    chart_span: Option<u64>,
     current: usize,
     /// The queue that was shown when its table disappeared. It's shown again if it returns before the user picks another.
     awaited: Option<QueueFacts>,
@@ -192,6 +199,14 @@ impl App {
 
     pub fn past(&self) -> &Past {
         &self.past
+    }
+
+    pub(crate) fn memory(&self) -> Memory {
+        Memory { journal: self.journal.clone(), past: self.past.clone() }
+    }
+
+    pub(super) fn chart_span(&self) -> Option<u64> {
+        self.chart_span
     }
 
     pub fn screen(&self) -> Screen {
@@ -282,16 +297,27 @@ impl App {
         }
     }
 
-    /// Whether work gets done, and if not, why.
+    /// Whether work gets done, and if not, why and since when.
     pub fn diagnosis(&self, now: Now) -> Diagnosis {
-        let (world, nothing) = (self.world(), QueueState::default());
-        let queue = self.queue().unwrap_or(&nothing);
+        let mut found = self.diagnosis_of(self.queue().unwrap_or(&QueueState::default()), now);
+        if let Some(since) = found.since {
+            let server_now = self.server_now(now);
+            let local = since.at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s));
+            let format = if server_now - since.at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
+            let since = since.describe(&local.format(format).to_string(), server_now);
+            found.detail = format!("{since} · {}", found.detail);
+        }
+        found
+    }
+
+    fn diagnosis_of(&self, queue: &QueueState, now: Now) -> Diagnosis {
+        let mono = self.shown_now(now).mono;
         headline::diagnose(&Inputs {
-            facts: self.finding_facts(now),
+            facts: queue.facts(&self.setup, mono),
             alerts: &queue.alerts,
             series: &queue.series,
-            link: &world.link,
-            mono: self.shown_now(now).mono,
+            link: &self.world().link,
+            mono,
         })
     }
 

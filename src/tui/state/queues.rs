@@ -2,14 +2,11 @@
 
 use super::navigation::show_queue;
 use super::{App, Dialog, arrange_lists, notice};
-use crate::model::{Intent, Now, QueueFacts};
-
-/// With more queues than this, a pass over all of them may be too rare for the one on the screen.
-const MANY: usize = 20;
+use crate::model::{FEW_QUEUES, Intent, Now, QueueFacts};
 
 /// Asks the sampler to keep the shown queue fresh, if there are many and another one is shown.
 pub(super) fn announce_shown(app: &mut App) -> Option<Intent> {
-    let is_needed = app.world.queues.len() > MANY && app.playing.is_none();
+    let is_needed = app.world.queues.len() > FEW_QUEUES && app.playing.is_none();
     let shown = app.queue().filter(|_| is_needed).map(|queue| &queue.name);
     if shown == app.announced.as_ref() {
         return None;

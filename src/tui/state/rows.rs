@@ -164,7 +164,7 @@ impl Row for SessionLine {
 
 impl Row for events::Line {
     const COLUMNS: &'static [Column<Self>] = &[
-        fixed("time", 8, false, 0).by(|line| number(line.seq as f64)),
+        fixed("time", 8, false, 0).by(|line| number(line.wall.timestamp_millis() as f64)),
         growing("event", 20, 400, 0).by(|line| text(&line.text)),
     ];
 

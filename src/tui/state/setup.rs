@@ -46,6 +46,9 @@ pub struct Setup {
     pub utc_offset_s: i32,
     /// Show the payload as soon as a job is opened.
     pub show_payloads: bool,
+    /// User and host of the person at this dashboard.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub operator: String,
 }
 
 impl Default for Setup {
@@ -72,6 +75,7 @@ impl Setup {
             fallback_s: 30.0,
             utc_offset_s: 0,
             show_payloads: false,
+            operator: String::new(),
         }
     }
 }

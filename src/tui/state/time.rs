@@ -11,7 +11,7 @@ use super::history::{History, Scratch, trim_lists};
 use super::{App, World, arrange_lists, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::QueueAlerts;
-use crate::model::{Backlog, Embedded, LinkState, ListenState, Now, Sample};
+use crate::model::{Backlog, Embedded, Event, LinkState, ListenState, Now, Sample, Stamped};
 
 const STRIDE: Duration = Duration::from_secs(60);
 
@@ -60,6 +60,32 @@ impl Past {
 
     pub fn history(&self, queue: &str) -> Option<&History> {
         self.samples.get(queue)
+    }
+
+    /// All samples and backlogs in order of time, as a recording has them.
+    pub(super) fn events(&self) -> impl Iterator<Item = Stamped> {
+        let samples = self.samples.values().map(|history| (history, true));
+        let all = samples.chain(self.backlogs.values().map(|history| (history, false)));
+        let mut moments: Vec<(Duration, &History, bool)> = all
+            .flat_map(|(history, is_sample)| history.times().map(move |at| (at, history, is_sample)))
+            .collect();
+        moments.sort_by_key(|(at, ..)| *at);
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        moments.into_iter().filter_map(move |(at, history, is_sample)| {
+            if !is_sample {
+                let (backlog, _, wall) = history.at::<Backlog>(at)?;
+                return Some(Stamped {
+                    mono_ms: millis(at),
+                    wall,
+                    event: Event::Backlog(Box::new(backlog)),
+                });
+            }
+            let (SavedSample { mut sample, .. }, _, wall) = history.at(at)?;
+            // Samples that were thinned out must not look like samples that never came.
+            let gap = history.after(at).map_or(0, |next| millis(next - at));
+            sample.cost.effective_ms = sample.cost.effective_ms.max(gap.min(sample.cost.effective_ms * 6));
+            Some(Stamped { mono_ms: millis(at), wall, event: Event::Sample(Box::new(sample)) })
+        })
     }
 
     /// Restores the data as of `at`, as far as the history allows. Log lines that were merged with later events keep
@@ -123,4 +149,16 @@ pub(super) fn step_in_time(app: &mut App, action: Action, now: Now) {
             notice(app, format!("this is the oldest sample, from {first}"), now);
         }
     }
+}
+
+/// Steps through the times that the charts can show.
+pub(super) fn next_chart_span(app: &mut App, now: Now) {
+    let (span, text) = match app.chart_span {
+        None => (Some(60), "the last minute"),
+        Some(60) => (Some(600), "the last 10 minutes"),
+        Some(600) => (Some(3600), "the last hour"),
+        Some(_) => (None, "all that's known, up to an hour"),
+    };
+    app.chart_span = span;
+    notice(app, format!("the charts show {text}"), now);
 }

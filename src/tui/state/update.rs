@@ -12,6 +12,7 @@ use super::navigation::{
     FEW, go_back, move_cursor, next_list, next_queue, open_selected, page_height, reverse_list, select_row,
     show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze, toggle_slow_motion,
 };
+use super::on_record::{log_changes, on_audited, on_last_hour};
 use super::outcome::{Item, Outcome};
 use super::queues::{announce_shown, follow_queues};
 use super::tables::{explain_table, on_table_event};
@@ -95,6 +96,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
     let mut ask = None;
     // no need to check for missing samples when a sample has just arrived
     let mut intents = if is_sample { Vec::new() } else { on_silence(app, now) };
+    app.journal.keep(&event, now);
     let world = &mut app.world;
     world.log.record(&event, now);
     match event {
@@ -113,6 +115,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Listen(listen) => on_listen(world, listen, now),
         Event::Sample(sample) => {
             intents.extend(on_alerts(app, &sample, now));
+            log_changes(app, &sample, now);
             app.past.keep_sample(&app.world, &sample, now);
             let name = sample.queue.clone();
             on_sample(&mut app.world, *sample, now);
@@ -137,6 +140,8 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Guide(guide) => on_guide(app, guide, now),
         Event::Table(event) => on_table_event(app, event, now),
         Event::Handler(handler) => on_handler(app, handler, now),
+        Event::LastHour(hour) => on_last_hour(app, *hour, now),
+        Event::Audited(entries) => on_audited(app, &entries, now),
         Event::Note(_) | Event::Plan(_) => {}
     }
     if app.frozen.is_none() {
@@ -356,6 +361,9 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             app.dialog = Some(Dialog::Palette(Palette::new(app)));
         }
         Action::Copy => return copy_selected(app, now),
+        Action::Report => return Some(super::hand_over::hand_over(app, now)),
+        Action::SaveRecording => return Some(Intent::SaveRecording),
+        Action::ChartSpan => super::time::next_chart_span(app, now),
         Action::Redraw => return Some(Intent::Redraw),
         Action::Suspend => return Some(Intent::Suspend),
         Action::Help => app.dialog = Some(Dialog::Help { top: 0 }),

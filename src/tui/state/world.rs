@@ -11,6 +11,7 @@ use super::setup::Setup;
 use super::timeline::Steps;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, QueueAlerts};
+use crate::export::happenings::Happening;
 use crate::model::{
     Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, Offer, QueueFacts, Role, Sample, Server,
     Wake,
@@ -30,6 +31,8 @@ pub struct QueueState {
     pub longest_leases: HashMap<String, f64>,
     /// Wake-ups received on this queue's channels since the newest sample.
     pub(super) heard: u64,
+    /// The dead workers that the log has already.
+    pub(super) deaths: Vec<Happening>,
 }
 
 impl QueueState {
@@ -98,6 +101,8 @@ pub struct World {
     /// Channels on which a wake-up has arrived.
     heard_on: HashSet<String>,
     pub log: Log,
+    /// Whether the log gets other people's releases and retries.
+    pub(super) has_audit: bool,
     /// Demo only: the panel that explains the current lesson or injected fault, and when it opened (monotonic).
     pub guide: Option<(Guide, Duration)>,
 }

@@ -53,7 +53,7 @@ pub(in crate::tui) fn draw_columns(
     let bar = |(value, role): &(Option<f64>, Role)| {
         let ticks = value.map(|v| ((v / top * most as f64) as u64).clamp(least, most));
         // only columns that warn are bright
-        let dim = if *role == Role::Warn { Modifier::empty() } else { Modifier::DIM };
+        let dim = if matches!(role, Role::Warn | Role::Failed) { Modifier::empty() } else { Modifier::DIM };
         SparklineBar::from(ticks).style(ui.style(*role).add_modifier(dim))
     };
     Sparkline::default().absent_value_symbol(" ").max(most).data(columns.iter().map(bar)).render(plot, buf);

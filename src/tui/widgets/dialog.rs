@@ -41,6 +41,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
             };
             (title.clone(), text_rows(ui, lines, keys, cells), role)
         }
+        Dialog::Report { text, top } => {
+            ("Report".to_owned(), super::report::rows(ui, text, *top, cells, room), Role::Focus)
+        }
         Dialog::Alerts { at } => {
             let of = ui.app.queue().map(|q| format!(" of {}", q.name)).unwrap_or_default();
             (format!("Alerts{of}"), alerts::list(ui, *at, cells, room), Role::Focus)

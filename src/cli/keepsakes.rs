@@ -1,0 +1,81 @@
+//! Writes what a person takes away from the dashboard: a recording of what's in memory, and the hand-over report.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+
+use chrono::Local;
+
+use crate::config::{create_file, open_private_log, state_file};
+use crate::model::{ActionEvent, Ended, Event, Note, Sink};
+use crate::recording::Writer;
+use crate::text::{age, clean};
+use crate::tui::state::{Memory, Setup};
+
+/// The threads that write recordings. Dropping it waits for them, so that quitting cuts no file short.
+#[derive(Default)]
+pub(super) struct Saving(Vec<JoinHandle<()>>);
+
+impl Saving {
+    /// The outcome goes to `sink`.
+    pub(super) fn start(&mut self, setup: Setup, memory: Memory, sink: Arc<dyn Sink>) -> io::Result<()> {
+        self.0.retain(|thread| !thread.is_finished());
+        let save = move || {
+            sink.emit(Event::Action(match save_recording(&setup, &memory) {
+                Ok(text) => ActionEvent::Ended(Ended {
+                    queue: String::new(),
+                    target: String::new(),
+                    ok: true,
+                    text,
+                }),
+                Err(e) => ActionEvent::Refused { what: "save a recording".to_owned(), why: e.to_string() },
+            }));
+        };
+        self.0.push(std::thread::Builder::new().name("saver".to_owned()).spawn(save)?);
+        Ok(())
+    }
+}
+
+impl Drop for Saving {
+    fn drop(&mut self) {
+        self.0.drain(..).for_each(|thread| _ = thread.join());
+    }
+}
+
+fn save_recording(setup: &Setup, memory: &Memory) -> io::Result<String> {
+    let name = Local::now().format("pgwake-%Y%m%d-%H%M%S%.3f.jsonl").to_string();
+    let (path, file) = match create_file(name.as_ref(), 0o600, false) {
+        Ok(file) => (PathBuf::from(name), file),
+        Err(_) => open_in_state_folder(&name)?,
+    };
+    let mut writer = Writer::new(BufWriter::new(file), setup)?;
+    let (mut first, mut last) = (None, 0);
+    for event in memory.events() {
+        (first, last) = (first.or(Some(event.mono_ms)), event.mono_ms);
+        writer.write(&event)?;
+    }
+    let length = age(last.saturating_sub(first.unwrap_or(last)) as f64 / 1e3);
+    Ok(format!("saved the last {length}: pgwake replay {}", clean(&path.to_string_lossy())))
+}
+
+fn open_in_state_folder(name: &str) -> io::Result<(PathBuf, File)> {
+    let path = state_file(name).ok_or_else(|| io::Error::other("there is no home folder"))?;
+    let file = open_private_log(&path).map_err(|e| io::Error::other(format!("{}: {e}", path.display())))?;
+    Ok((path, file))
+}
+
+/// Keeps the newest report in a file, because not every terminal lets a program use the clipboard.
+pub(super) fn save_report(report: &str) -> Event {
+    let saved = open_in_state_folder("report.md").and_then(|(path, mut file)| {
+        file.set_len(0)?;
+        file.write_all(report.as_bytes()).map(|()| path)
+    });
+    Event::Note(match saved {
+        Ok(path) => {
+            Note { warn: false, text: format!("the report is also in {}", clean(&path.to_string_lossy())) }
+        }
+        Err(e) => Note { warn: true, text: format!("can't save the report: {}", clean(&e.to_string())) },
+    })
+}

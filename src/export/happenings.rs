@@ -1,0 +1,124 @@
+//! Sentences on things that pgwake didn't see happen, but finds on record: for the list of events and for reports.
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::model::{Audited, Pause, Reading, Rebuilt, Sample};
+use crate::text::{age, count, counted};
+
+const HOUR: TimeDelta = TimeDelta::hours(1);
+/// Of the workers that started or died, this many are named.
+const NAMED: usize = 10;
+/// Seconds for which something must have lasted to be worth a line.
+const LASTED_S: f64 = 30.0;
+/// A backlog of fewer jobs is no event.
+const BACKLOG: u64 = 20;
+/// Fewer failures are no event.
+const FAILURES: u64 = 5;
+
+/// Times are by the server's clock.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Happening {
+    pub at: DateTime<Utc>,
+    pub is_bad: bool,
+    pub text: String,
+}
+
+/// When failures and the backlog began.
+pub(crate) fn turning_points(reading: &Reading<Rebuilt>) -> Vec<Happening> {
+    let (Some(past), Some(read_at)) = (reading.value(), reading.at()) else { return Vec::new() };
+    let began = |seconds: f64, text: String| {
+        let at = read_at.checked_sub_signed(TimeDelta::try_seconds(seconds as i64)?)?;
+        (seconds >= LASTED_S).then_some(Happening { at, is_bad: true, text })
+    };
+    let lately = &past.stretches[..past.stretches.len().min(60)];
+    let has_failures = lately.iter().filter_map(|stretch| stretch.failed).sum::<u64>() >= FAILURES;
+    let failing = past.failing.iter().filter(|_| has_failures).filter_map(|failing| {
+        let jobs = format!("{} jobs", failing.job_type.as_ref()?);
+        let verb = if failing.or_earlier { "were failing already" } else { "began to fail" };
+        began(failing.since_s, format!("{} {verb}", jobs.trim_start()))
+    });
+    let has_backlog = past.stretches.first().is_some_and(|now| now.waiting >= Some(BACKLOG));
+    let backlog = past.backlog_since_s().filter(|_| has_backlog);
+    failing.chain(backlog.and_then(|since| began(since, "jobs began to pile up".to_owned()))).collect()
+}
+
+/// `the last 8m20s by the table: 12,000 in, 11,900 done, 40 failed attempts; older rows weren't read`.
+/// `None` if nothing happened.
+pub(crate) fn describe_past(reading: &Reading<Rebuilt>) -> Option<String> {
+    let Some(past) = reading.value() else {
+        return reading.trouble().map(|why| format!("can't read the last hour from the table: {why}"));
+    };
+    past.stretches.first()?;
+    let totals = [
+        past.total(|s| s.arrived).map(|jobs| format!("{} in", count(jobs))),
+        past.total(|s| s.done).map(|jobs| format!("{} done", count(jobs))),
+        past.total(|s| s.failed).map(|attempts| counted(attempts, "failed attempt")),
+    ];
+    let totals = totals.into_iter().flatten().collect::<Vec<_>>().join(", ");
+    let cut = past.cut_at_s.map(|_| "older rows weren't read".to_owned());
+    let notes: String =
+        [cut, past.gap.clone()].into_iter().flatten().map(|note| format!("; {note}")).collect();
+    Some(format!("the last {} by the table: {totals}{notes}", age(past.length_s())))
+}
+
+struct Life<'a> {
+    name: &'a str,
+    started: Option<DateTime<Utc>>,
+    /// Its last heartbeat, if it's dead.
+    ended: Option<DateTime<Utc>>,
+}
+
+fn lives(sample: &Sample) -> impl Iterator<Item = Life<'_>> {
+    let now = sample.taken_at;
+    let own = sample.workers.current().into_iter().flatten().map(move |w| Life {
+        name: &w.name,
+        started: Some(w.started_at),
+        ended: (!w.is_alive(now)).then_some(w.seen_at),
+    });
+    own.chain(sample.library_workers.current().into_iter().flatten().map(move |w| Life {
+        name: &w.name,
+        started: w.started_at,
+        ended: (!w.is_alive(now)).then_some(w.seen_at),
+    }))
+}
+
+/// The workers whose heartbeats ended in the last hour, although they're still on record.
+pub(crate) fn deaths(sample: &Sample) -> Vec<Happening> {
+    let all = lives(sample).filter_map(|life| Some((life.ended?, life.name)));
+    newest(sample, all.collect(), true, "sent its last heartbeat")
+}
+
+/// The workers that started in the last hour, as they do in a deployment.
+pub(crate) fn starts(sample: &Sample) -> Vec<Happening> {
+    let all = lives(sample).filter_map(|life| Some((life.started?, life.name)));
+    newest(sample, all.collect(), false, "started")
+}
+
+fn newest(sample: &Sample, mut all: Vec<(DateTime<Utc>, &str)>, is_bad: bool, did: &str) -> Vec<Happening> {
+    all.retain(|(at, _)| sample.taken_at - *at < HOUR);
+    all.sort_unstable_by(|a, b| b.cmp(a));
+    let named = all.iter().take(NAMED).map(|(at, name)| (*at, format!("worker {name} {did}")));
+    let others =
+        all.get(NAMED).map(|(at, _)| (*at, format!("more workers {did}").replace(" its ", " their ")));
+    named.chain(others).map(|(at, text)| Happening { at, is_bad, text }).collect()
+}
+
+/// `39 jobs released by ops@db-1: stuck after the deploy`. `jobs` may be the sum of several entries.
+pub(crate) fn describe_audited(entry: &Audited, jobs: u64) -> String {
+    let what = match jobs {
+        1 if !entry.more => format!("job {}", entry.job),
+        _ => format!("{}{}", if entry.more { "≥" } else { "" }, counted(jobs, "job")),
+    };
+    let has_reason = !entry.reason.is_empty() && entry.reason != Audited::FROM_DASHBOARD;
+    let reason = if has_reason { format!(": {}", entry.reason) } else { String::new() };
+    format!("{what} {} by {}{reason}", entry.action.done(), entry.operator)
+}
+
+/// `mail paused, by ops@db-1`.
+pub(crate) fn describe_pause(pause: &Pause) -> String {
+    format!("{} paused{}", paused_jobs(pause), pause.by_whom())
+}
+
+pub(crate) fn paused_jobs(pause: &Pause) -> &str {
+    if pause.job_type.is_empty() { "all jobs" } else { &pause.job_type }
+}

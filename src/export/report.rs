@@ -1,0 +1,204 @@
+//! The hand-over report: a few lines of Markdown for a chat or a ticket. It has no payloads and no secrets.
+
+use std::fmt::Write;
+
+use chrono::{DateTime, Utc};
+
+use super::happenings::{self, describe_audited, describe_past, describe_pause};
+use super::text::{DATE_AND_TIME, figure, since_text};
+use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::series::Series;
+use crate::diagnosis::{FINDINGS, Facts, Level, Tracker, Verdict, is_server_wide};
+use crate::model::{Audited, Reading, Sample, Server};
+use crate::text::{age, count, counted, rate, without_credentials};
+
+/// Queues in trouble that get a section.
+const QUEUES: usize = 8;
+const CAUSES: usize = 3;
+/// Lines of each list of events.
+const LINES: usize = 10;
+
+pub(crate) struct Report<'a> {
+    pub address: &'a str,
+    pub label: Option<&'a str>,
+    pub written_at: DateTime<Utc>,
+    pub written_by: &'a str,
+    /// The first one gets a section even if it's healthy.
+    pub queues: Vec<QueueReport<'a>>,
+    pub happened: Vec<Entry>,
+    pub done: Vec<Entry>,
+    /// Whether `done` would have other people's actions.
+    pub has_audit: bool,
+}
+
+pub(crate) struct QueueReport<'a> {
+    pub name: &'a str,
+    pub diagnosis: Diagnosis,
+    pub facts: Option<Facts<'a>>,
+    pub series: &'a Series,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Entry {
+    pub at: DateTime<Utc>,
+    pub text: String,
+}
+
+/// Text from the database, as a code span, so that no chat takes it for a link, a mention or markup.
+fn quoted(text: &str) -> String {
+    format!("`{}`", without_credentials(text).replace('`', "'").replace('\n', " "))
+}
+
+impl Report<'_> {
+    pub(crate) fn markdown(&self) -> String {
+        let label = self.label.map(|label| format!(" ({})", quoted(label))).unwrap_or_default();
+        let by = if self.written_by.is_empty() {
+            String::new()
+        } else {
+            format!(" by {}", quoted(self.written_by))
+        };
+        let (address, at) = (quoted(self.address), self.written_at.format(DATE_AND_TIME));
+        let mut out = format!("**pgwake report** on {address}{label}, written {at}{by}\n");
+        let is_shown =
+            |(at, queue): &(usize, &QueueReport<'_>)| *at == 0 || queue.diagnosis.level > Level::Ok;
+        let (mut shown, healthy): (Vec<_>, Vec<_>) = self.queues.iter().enumerate().partition(is_shown);
+        shown.sort_by_key(|(_, queue)| std::cmp::Reverse(queue.diagnosis.level));
+        for (place, (_, queue)) in shown.iter().take(QUEUES).enumerate() {
+            queue.write(&mut out, place == 0);
+        }
+        if shown.len() > QUEUES {
+            let _ = writeln!(
+                out,
+                "\nNot healthy either: {}.",
+                counted((shown.len() - QUEUES) as u64, "more queue")
+            );
+        }
+        if !healthy.is_empty() {
+            let _ = writeln!(out, "\nHealthy: {}.", counted(healthy.len() as u64, "other queue"));
+        }
+        if !self.happened.is_empty() {
+            write_entries(&mut out, "What happened", &self.happened);
+        }
+        write_entries(&mut out, "What was done", &self.done);
+        match (self.done.is_empty(), self.has_audit) {
+            (true, true) => out.push_str("- Nothing is on record for the last hour.\n"),
+            (_, false) => out.push_str("- Other people's releases and retries aren't on record here.\n"),
+            (false, true) => {}
+        }
+        out
+    }
+}
+
+fn write_entries(out: &mut String, title: &str, entries: &[Entry]) {
+    let _ = writeln!(out, "\n**{title}** (UTC)\n");
+    let mut entries: Vec<&Entry> = entries.iter().collect();
+    entries.sort_by_key(|entry| entry.at);
+    let left_out = entries.len().saturating_sub(LINES);
+    if left_out > 0 {
+        let _ = writeln!(out, "- {} left out", counted(left_out as u64, "earlier event"));
+    }
+    for entry in &entries[left_out..] {
+        let _ = writeln!(out, "- {} {}", entry.at.format("%H:%M:%S"), quoted(&entry.text));
+    }
+}
+
+impl QueueReport<'_> {
+    /// Problems of the server are listed only under the first queue.
+    fn write(&self, out: &mut String, is_first: bool) {
+        let found = &self.diagnosis;
+        let since =
+            found.since.zip(self.facts).map(|(since, facts)| since_text(since, facts.sample.taken_at));
+        let since = since.map(|since| format!(", {since}")).unwrap_or_default();
+        let _ = writeln!(out, "\n**{}** in {}{since}\n", found.headline, quoted(self.name));
+        let _ = writeln!(out, "- Evidence: {}", quoted(&found.detail));
+        let Some(facts) = self.facts else { return };
+        for finding in FINDINGS.iter().filter(|f| f.name != found.name && (is_first || !is_server_wide(f)))
+        {
+            let judged = finding.judge(facts);
+            if judged.verdict == Verdict::Bad {
+                let _ = writeln!(out, "- Also {}: {}", finding.title_for(&judged), quoted(&judged.detail));
+            }
+        }
+        let _ = writeln!(out, "- Figures: {}", quoted(&figures(facts)));
+        if let Some(past) = self.series.past().and_then(describe_past) {
+            let _ = writeln!(out, "- Before: {}", quoted(&past));
+        }
+        let causes = facts.backlog.and_then(|backlog| backlog.causes.value());
+        for cause in causes.iter().flat_map(|all| &all.causes).filter(|c| !c.cause.is_empty()).take(CAUSES)
+        {
+            let _ =
+                writeln!(out, "- Error of {}: {}", counted(cause.all_jobs(), "job"), quoted(&cause.cause));
+        }
+        if found.since.is_some() {
+            let _ = writeln!(out, "- Next steps: `pgwake runbook {}`", found.name);
+        }
+    }
+}
+
+fn figures(facts: Facts<'_>) -> String {
+    let s = facts.sample;
+    let jobs = |reading: &Reading<u64>| figure(reading, |n| count(*n));
+    let per_second = |value: Option<f64>| value.map_or_else(|| "unknown".to_owned(), rate);
+    let oldest = figure(&s.vitals.oldest_ready, |oldest| oldest.map_or_else(|| "none".to_owned(), age));
+    let mut all = vec![
+        format!("ready {}", jobs(&s.counts.ready)),
+        format!("oldest {oldest}"),
+        format!("running {}", jobs(&s.counts.running)),
+        format!("scheduled {}", jobs(&s.counts.scheduled)),
+        format!("failed jobs {}", jobs(&s.counts.failed)),
+        format!("in {}", per_second(facts.trend.now.arrived)),
+        format!("done {}", per_second(facts.trend.now.done)),
+    ];
+    all.extend(s.workers_alive().current().map(|alive| format!("workers alive {}", count(*alive as u64))));
+    all.join(", ")
+}
+
+/// The report of `pgwake status --markdown`. `audited` is `None` if the database has no audit tables.
+pub(crate) fn of_samples<'a>(
+    server: &'a Server,
+    samples: &'a [Sample],
+    tracker: &'a Tracker,
+    audited: Option<&[Audited]>,
+) -> Report<'a> {
+    let queue = |sample: &'a Sample| {
+        Some(QueueReport {
+            name: &sample.queue,
+            diagnosis: tracker.diagnose(sample),
+            facts: Some(tracker.facts(sample)),
+            series: tracker.series(&sample.queue)?,
+        })
+    };
+    let mut queues: Vec<QueueReport<'a>> = samples.iter().filter_map(queue).collect();
+    queues.sort_by_key(|queue| std::cmp::Reverse(queue.diagnosis.level));
+    let (mut happened, mut done) = (Vec::new(), sum_up(audited.unwrap_or_default()));
+    for sample in samples {
+        let entry = |at, text: String| Entry { at, text: format!("{}: {text}", sample.queue) };
+        let past = tracker.series(&sample.queue).and_then(Series::past).map(happenings::turning_points);
+        let all = [past.unwrap_or_default(), happenings::deaths(sample), happenings::starts(sample)];
+        happened.extend(all.into_iter().flatten().map(|it| entry(it.at, it.text)));
+        done.extend(sample.pauses.value().into_iter().flatten().map(|p| entry(p.since, describe_pause(p))));
+    }
+    Report {
+        address: &server.address,
+        label: None,
+        written_at: samples.first().map_or_else(Utc::now, |sample| sample.taken_at),
+        written_by: "",
+        queues,
+        happened,
+        done,
+        has_audit: audited.is_some(),
+    }
+}
+
+/// One line for an action that took several transactions.
+fn sum_up(entries: &[Audited]) -> Vec<Entry> {
+    let is_same = |a: &Audited, b: &Audited| {
+        (&a.queue, &a.operator, a.action, &a.reason) == (&b.queue, &b.operator, b.action, &b.reason)
+            && (b.at - a.at).num_seconds() < 60
+    };
+    let entry = |run: &[Audited]| {
+        let text = describe_audited(&run[0], run.iter().map(|entry| entry.jobs).sum());
+        Entry { at: run[0].at, text: format!("{}: {text}", run[0].queue) }
+    };
+    entries.chunk_by(is_same).map(entry).collect()
+}

@@ -1,0 +1,47 @@
+//! The hand-over report of the moment on the screen.
+
+use super::dialog::Dialog;
+use super::events::{Line, Tone};
+use super::{App, QueueState};
+use crate::export::report::{Entry, QueueReport, Report};
+use crate::model::{Intent, Now};
+
+/// Shows the report, and copies it.
+pub(super) fn hand_over(app: &mut App, now: Now) -> Intent {
+    let text = report(app, now).markdown();
+    app.dialog = Some(Dialog::Report { text: text.clone(), top: 0 });
+    Intent::Report(text)
+}
+
+fn report(app: &App, now: Now) -> Report<'_> {
+    let (world, shown) = (app.world(), app.shown_now(now));
+    let others =
+        world.queues.iter().filter(|queue| app.queue().is_none_or(|shown| shown.name != queue.name));
+    let is_trouble = |line: &&Line| matches!(line.tone, Tone::Warn | Tone::Bad) || line.alert.is_some();
+    // The report's times are the server's, as in the verdict.
+    let offset = app.server_now(now) - shown.wall;
+    let entry = |line: &Line| Entry { at: line.wall + offset, text: line.text.clone() };
+    let action = |line: &Line| match line.is_by_other || app.setup.operator.is_empty() {
+        true => entry(line),
+        false => Entry { text: format!("{}, by {}", line.text, app.setup.operator), ..entry(line) },
+    };
+    Report {
+        address: world.server.as_ref().map_or(&app.setup.target, |server| &server.address),
+        label: app.setup.label.as_deref(),
+        written_at: app.server_now(now),
+        written_by: &app.setup.operator,
+        queues: app.queue().into_iter().chain(others).map(|queue| of_queue(app, queue, now)).collect(),
+        happened: world.log.newest().rev().filter(is_trouble).map(entry).collect(),
+        done: world.log.newest().rev().filter(|line| line.tone == Tone::Action).map(action).collect(),
+        has_audit: world.has_audit,
+    }
+}
+
+fn of_queue<'a>(app: &'a App, queue: &'a QueueState, now: Now) -> QueueReport<'a> {
+    QueueReport {
+        name: &queue.name,
+        diagnosis: app.diagnosis_of(queue, now),
+        facts: queue.facts(&app.setup, app.shown_now(now).mono),
+        series: &queue.series,
+    }
+}

@@ -1,0 +1,104 @@
+//! Logs what pgwake didn't see happen: the time before it started, workers that died, and other people's actions.
+
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+
+use super::App;
+use super::events::Tone;
+use crate::export::happenings::{
+    self, Happening, describe_audited, describe_past, describe_pause, paused_jobs,
+};
+use crate::model::{Audited, LastHour, Now, Pause, Sample};
+
+/// Marks a line that was rebuilt from the tables.
+const FROM_TABLE: &str = " (from the table)";
+/// An entry in this person's name is the echo of an action here if it arrives within this time.
+const ECHO: Duration = Duration::from_secs(20);
+
+/// The moment of a time of the server, by this machine's clocks.
+fn moment(at: DateTime<Utc>, server_now: DateTime<Utc>, now: Now) -> Now {
+    let ago = (server_now - at).to_std().unwrap_or_default();
+    Now { mono: now.mono.saturating_sub(ago), wall: now.wall - ago }
+}
+
+fn log_all(
+    app: &mut App,
+    queue: &str,
+    all: Vec<Happening>,
+    note: &str,
+    server_now: DateTime<Utc>,
+    now: Now,
+) {
+    for Happening { at, is_bad, text } in all {
+        let tone = if is_bad { Tone::Warn } else { Tone::Info };
+        app.world.log.insert(moment(at, server_now, now), tone, format!("{queue}: {text}{note}"));
+    }
+}
+
+pub(super) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
+    if let Some(text) = describe_past(&rebuilt) {
+        app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
+    }
+    let read_at = rebuilt.at().unwrap_or(now.wall);
+    log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
+    if let Some(state) = app.world.queues.iter_mut().find(|state| state.name == queue) {
+        state.series.set_past(rebuilt, now.mono);
+    }
+}
+
+/// Call it before the sample is stored.
+pub(super) fn log_changes(app: &mut App, sample: &Sample, now: Now) {
+    let state = app.world.queue_or_insert(&sample.queue);
+    let before = state.sample.as_ref().map(|(before, _)| before.clone());
+    let deaths = happenings::deaths(sample);
+    let mut new: Vec<Happening> = deaths.iter().filter(|it| !state.deaths.contains(it)).cloned().collect();
+    if sample.workers_alive().is_current() {
+        state.deaths = deaths;
+    }
+    if before.is_none() {
+        new.extend(happenings::starts(sample));
+    }
+    log_all(app, &sample.queue, new, if before.is_none() { FROM_TABLE } else { "" }, sample.taken_at, now);
+    log_pauses(app, before.as_deref(), sample, now);
+}
+
+fn log_pauses(app: &mut App, before: Option<&Sample>, sample: &Sample, now: Now) {
+    let Some(is) = sample.pauses.current() else { return };
+    let was = before.and_then(|before| before.pauses.value()).map_or(&[][..], Vec::as_slice);
+    let lacks = |all: &[Pause], pause: &Pause| all.iter().all(|other| other.job_type != pause.job_type);
+    let is_echo = |app: &App, did: &str, pause: &Pause| {
+        app.world.log.has_own(&format!("{}: {} {did}", sample.queue, paused_jobs(pause)), ECHO, now)
+    };
+    for pause in is.iter().filter(|pause| lacks(was, pause)) {
+        if !is_echo(app, "paused", pause) {
+            let note = if before.is_none() { FROM_TABLE } else { "" };
+            let text = format!("{}: {}{note}", sample.queue, describe_pause(pause));
+            app.world
+                .log
+                .insert(moment(pause.since, sample.taken_at, now), Tone::Action, text)
+                .is_by_other = true;
+        }
+    }
+    for pause in was.iter().filter(|pause| lacks(is, pause)) {
+        if !is_echo(app, "resumed", pause) {
+            let text =
+                format!("{}: {} resumed; the table doesn't say by whom", sample.queue, paused_jobs(pause));
+            app.world.log.insert(now, Tone::Action, text).is_by_other = true;
+        }
+    }
+}
+
+pub(super) fn on_audited(app: &mut App, entries: &[Audited], now: Now) {
+    app.world.has_audit = true;
+    let server_now = app.live_server_now(now);
+    let has_acted = app.world.log.last_acted.is_some_and(|at| now.mono <= at + ECHO);
+    for entry in entries {
+        if has_acted && entry.operator == app.setup.operator && entry.reason == Audited::FROM_DASHBOARD {
+            continue;
+        }
+        let key = format!("{} {:?} {} {}", entry.queue, entry.action, entry.operator, entry.reason);
+        let text = |jobs| format!("{}: {}", entry.queue, describe_audited(entry, jobs));
+        app.world.log.insert_sum(moment(entry.at, server_now, now), key, entry.jobs, text);
+    }
+}
