@@ -32,9 +32,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     let env = [("FOLDER", folder.to_str().unwrap()), ("DB", db.conninfo())];
     let script = r#"cd "$FOLDER" && XDG_STATE_HOME="$FOLDER" exec "$PGWAKE" "$DB""#;
     let mut screen = Screen::shell(script, &env, (140, 42));
-    let overview = screen.wait("the rebuilt charts", |text| {
-        text.contains("·· from the table ·") || text.contains("  from the table ·")
-    });
+    let overview = screen.wait_for(" from the table ·");
     assert!(overview.contains("jobs fail  since ") && overview.contains(" fail "), "{overview}");
     screen.press("7");
     screen.wait_for("mail jobs began to fail (from the table)");
