@@ -13,7 +13,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
    from (select t."id", null::text, t."job_type",
           case when ((t."status" = 'done')) then 'succeeded' when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then 'failed' end,
           coalesce(t."finished_at", case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then t."started_at" end), greatest(t."run_at", t."created_at"), t."started_at", (t."attempts"::int8)::int8,
@@ -26,10 +26,10 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
       order by t."id" desc limit $1)
    ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
   union all
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
@@ -68,7 +68,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -77,21 +77,38 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
   limit $2
 )
 select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (x.error)::text offset 0) pgwake_error(e))
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
 
 -- attempts_2
 -- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
 with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
   union all
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
@@ -130,7 +147,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -139,34 +156,55 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
   limit $2
 )
 select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (x.error)::text offset 0) pgwake_error(e))
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
 
 -- became_due
 select (select count(*) from (select from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."run_at") > now() - interval '10 seconds' limit $1) new);
 
 -- causes
-select left(s.cause, 512), count(*) filter (where not s.waits),
-       coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), left(coalesce(min(s.kind) filter (where not s.waits), min(s.kind)), 512),
-       case when bool_and(s.waits) then min(s.ended) else min(s.ended) filter (where not s.waits) end,
-       case when bool_and(s.waits) then max(s.ended) else max(s.ended) filter (where not s.waits) end,
-       (sum(count(*) filter (where not s.waits)) over ())::int8,
-       count(*) filter (where s.waits), max(s.ended) filter (where s.waits)
-from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended, f.waits from (
-(select coalesce((t."job_type")::text, '') as kind, (t."last_error")::text as error, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as ended, false as waits from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
+select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (f.error)::text offset 0) pgwake_error(e)), f.ended, f.waits
+from (
+(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, false from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
 union all
-(select coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
+(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
 union all
-(select coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
-) f) s
-group by s.cause
-order by 2 desc, 8 desc, s.cause
-limit $2;
+(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
+) f(id, kind, error, ended, waits);
 
 -- claim
 with due as materialized (
@@ -887,7 +925,21 @@ select (select count(*) from (select 1 from "pgwake"."jobs" t where t."status" =
 
 -- job
 select * from (
-(select pgwake_state as state, left((t."id")::text, 1024) as id, left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 8193) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, null::int8 as p2, null::text as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
+(select pgwake_state as state, left((t."id")::text, 1024) as id, left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, null::int8 as p2, null::text as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
+    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (t."last_error")::text offset 0) pgwake_error(e)) as full_error, left((t."locked_by")::text, 512) as worker from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- job_lockers
@@ -913,49 +965,138 @@ limit $1;
 
 -- job_with_payload
 select * from (
-(select pgwake_state as state, left((t."id")::text, 1024) as id, left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 8193) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, octet_length((t."payload")::text)::int8 as p2, left((t."payload")::text, 4096) as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
+(select pgwake_state as state, left((t."id")::text, 1024) as id, left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, octet_length((t."payload")::text)::int8 as p2, left((t."payload")::text, 4096) as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
+    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (t."last_error")::text offset 0) pgwake_error(e)) as full_error, left((t."locked_by")::text, 512) as worker from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- jobs
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error
+(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'running') and ($4::text is null or $4::text = 'running') order by t."locked_until", t."id" limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error
+(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and ($4::text is null or $4::text = 'ready') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and ($4::text is null or $4::text = 'scheduled') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error
+(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'failed') and ($4::text is null or $4::text = 'failed') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error
+(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from (select * from "pgwake"."jobs" t order by t."id" desc limit $1) t where (t."status" = 'done') and ($4::text is null or $4::text = 'done') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3);
+
+-- later_types
+with recursive pgwake_types(name) as (
+  (select (t."job_type") from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."job_type") limit 1)
+  union all
+  select (select (t."job_type") from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."job_type") > k.name order by (t."job_type") limit 1)
+  from pgwake_types k where k.name is not null
+)
+select md5(k.name::text), left(k.name::text, 512), c.jobs, c.edge
+from (select name from pgwake_types where name is not null limit $2) k, lateral (
+  select count(*), extract(epoch from now() - min(r.due) filter (where isfinite(r.due)))::float8
+  from (select (t."job_type"), (t."run_at") from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."job_type") >= k.name and md5(k.name::text) <> all ($3::text[])
+        order by (t."job_type"), (t."run_at") limit $1) r(name, due)
+  where r.name = k.name
+) c(jobs, edge);
 
 -- leases
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."job_type")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, null::int8 as expiries from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
@@ -1007,11 +1148,22 @@ on conflict (relation) do update set relation = excluded.relation
 returning 1;
 
 -- match_give_up
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
@@ -1029,11 +1181,22 @@ union all
 where fits or n >= $1;
 
 -- match_given_up
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state
      from "pgwake"."jobs" t where (t."status" = 'failed') and (t."last_error"::text like 'given up by %')
@@ -1045,11 +1208,22 @@ from (
 where fits or n >= $1;
 
 -- match_release
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state
      from "pgwake"."jobs" t where (t."status" = 'running') and ($7::bool or (t."locked_until") <= now())
@@ -1061,11 +1235,22 @@ from (
 where fits or n >= $1;
 
 -- match_retry
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state
      from "pgwake"."jobs" t where (t."status" = 'failed') and (t."last_error"::text like 'given up by %') is not true
@@ -1077,11 +1262,22 @@ from (
 where fits or n >= $1;
 
 -- match_run_now
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
@@ -1311,15 +1507,27 @@ select * from did where (select count(set_config('search_path', current_setting(
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
 
 -- repeats
-select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, left(r.error, 512), count(*) over ()
+select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over ()
 from (
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200)
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8, (t."last_error")::text
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8 >= 2)
   union all
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200)
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, (t."last_error")::text
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or null::int8 >= 2)
   union all
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, left(case when starts_with((t."last_error")::text, 'Traceback (most recent call last)') then split_part(rtrim(right((t."last_error")::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((t."last_error")::text, 1000), E'\n'), E'\n', 1) end, 200)
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, (t."last_error")::text
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or null::int8 >= 2)
 ) r(id, kind, attempts, lost, error)
 order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
@@ -1404,48 +1612,108 @@ order by 3 desc, 2
 limit $2;
 
 -- search_payloads
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error, (t."payload") as payload
+(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'running') and ($4::text is null or $4::text = 'running') order by t."locked_until", t."id" limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error, (t."payload") as payload
+(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and ($4::text is null or $4::text = 'ready') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error, (t."payload") as payload
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and ($4::text is null or $4::text = 'scheduled') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error, (t."payload") as payload
+(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'failed') and ($4::text is null or $4::text = 'failed') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, left((t."last_error")::text, 512) as error, null::int8 as expiries, (t."last_error")::text as raw_error, (t."payload") as payload
+(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from (select * from "pgwake"."jobs" t order by t."id" desc limit $1) t where (t."status" = 'done') and ($4::text is null or $4::text = 'done') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3);
 

@@ -13,7 +13,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
    from (select t.id, t.queue, t.kind, case when t.state = 'completed' then 'succeeded' else 'failed' end,
        t.finalized_at, t.scheduled_at, t.attempted_at, t.attempt, t.errors[array_upper(t.errors, 1)] ->> 'error'
 from unnest('{completed,discarded}'::"public".river_job_state[]) s(state), lateral (
@@ -22,13 +22,13 @@ from unnest('{completed,discarded}'::"public".river_job_state[]) s(state), later
 ) t
 order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
@@ -67,7 +67,7 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -76,12 +76,29 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
   limit $2
 )
 select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (x.error)::text offset 0) pgwake_error(e))
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
 
 -- attempts_2
@@ -91,20 +108,20 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
    from (select t.id, (t.queue)::text, t.kind,
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
           case when ((t.state = 'discarded')) and (false) is not true then (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text end
    from (select * from "public"."river_job" t where (t.finalized_at) is not null order by (t.finalized_at) desc limit $1) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
@@ -143,7 +160,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -152,12 +169,29 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
   limit $2
 )
 select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (x.error)::text offset 0) pgwake_error(e))
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
 
 -- attempts_3
@@ -167,7 +201,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then left(case when starts_with((h.error)::text, 'Traceback (most recent call last)') then split_part(rtrim(right((h.error)::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((h.error)::text, 1000), E'\n'), E'\n', 1) end, 200) end, false
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
    from (select t.id, (t.queue)::text, t.kind,
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
@@ -180,13 +214,13 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
       order by t.id desc limit $1)
    ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
@@ -225,7 +259,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -234,24 +268,41 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
   limit $2
 )
 select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (x.error)::text offset 0) pgwake_error(e))
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
 
 -- attempts_4
 -- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
 with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200), true
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
    from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
@@ -290,7 +341,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         mode() within group (order by error) filter (where coalesce(ago, 0) < type_success or ago <= 60) as error,
+         bool_or(error is not null),
          count(started - ago) filter (where not waits),
          max(started - ago) filter (where not waits),
          max(due - started) filter (where not waits)
@@ -299,12 +350,29 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
   limit $2
 )
 select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again, left(t.error, 512),
+       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (x.error)::text offset 0) pgwake_error(e))
+         from (select e.error from ended e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
+               order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
        (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, error, runs, longest_run, longest_wait),
+             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
 
 -- became_due
@@ -329,24 +397,28 @@ order by 3 desc, 2
 limit $2;
 
 -- causes
-select left(s.cause, 512), count(*) filter (where not s.waits),
-       coalesce(nullif(count(distinct s.kind) filter (where not s.waits), 0), count(distinct s.kind)), left(coalesce(min(s.kind) filter (where not s.waits), min(s.kind)), 512),
-       case when bool_and(s.waits) then min(s.ended) else min(s.ended) filter (where not s.waits) end,
-       case when bool_and(s.waits) then max(s.ended) else max(s.ended) filter (where not s.waits) end,
-       (sum(count(*) filter (where not s.waits)) over ())::int8,
-       count(*) filter (where s.waits), max(s.ended) filter (where s.waits)
-from (select regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(f.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') as cause, f.kind, f.ended, f.waits from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as ended, false as waits from "public"."river_job" t where (t.state = 'discarded') limit $1)
+select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (f.error)::text offset 0) pgwake_error(e)), f.ended, f.waits
+from (
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, false from "public"."river_job" t where (t.state = 'discarded') limit $1)
 union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
-) f) s
-group by s.cause
-order by 2 desc, 8 desc, s.cause
-limit $2;
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+) f(id, kind, error, ended, waits);
 
 -- claimable
 select count(*) filter (where r.is_open),
@@ -463,7 +535,21 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 
 -- job
 select * from (
-(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 8193) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
+(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
+    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- job_lockers
@@ -487,74 +573,210 @@ left join pg_prepared_xacts p on h.pid is null and p.transaction = any (array(
 order by h.n desc nulls last, h.pid
 limit $1;
 
+-- job_log
+select a.number::int8, case when (a.at::timestamptz) > '-infinity' and (a.at::timestamptz) < '10000-01-01' then a.at::timestamptz end, left(a.worker::text, 512), left(a.outcome::text, 512), (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (a.error)::text offset 0) pgwake_error(e))
+from (
+  select a.* from (select t.* from "public"."river_job" t where (t.id = $1::text::bigint) limit 1) t
+  cross join lateral (
+select coalesce((e.entry ->> 'attempt')::int8, e.n), (e.entry ->> 'at')::timestamptz,
+       case when cardinality(t.attempted_by) = t.attempt then t.attempted_by[(e.entry ->> 'attempt')::int]
+            when e.entry ->> 'attempt' = t.attempt::text then t.attempted_by[cardinality(t.attempted_by)] end,
+       'failed', coalesce(e.entry ->> 'error', e.entry::text)
+from jsonb_array_elements(coalesce(nullif(to_jsonb(t.errors), 'null'), '[]')) with ordinality e(entry, n)
+  ) a(number, at, worker, outcome, error)
+  order by a.number desc nulls last, a.at desc limit $2
+) a;
+
 -- job_with_payload
 select * from (
-(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 8193) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
+(select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
+    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- jobs
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'available') and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'scheduled') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'discarded') and ($4::text is null or $4::text = 'failed') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from (select * from "public"."river_job" t order by t.id desc limit $1) t where (t.state = 'completed') and ($4::text is null or $4::text = 'done') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'cancelled') and ($4::text is null or $4::text = 'cancelled') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3)
 union all
-(select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error
+(select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'pending') and ($4::text is null or $4::text = 'blocked') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3);
 
 -- leases
@@ -585,11 +807,22 @@ order by h.n desc nulls last, h.pid
 limit $1;
 
 -- match_give_up
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state
      from "public"."river_job" t where (t.state = 'available')
@@ -613,11 +846,22 @@ union all
 where fits or n >= $1;
 
 -- match_give_up_blocked
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state
      from "public"."river_job" t where (t.state = 'pending')
@@ -629,11 +873,22 @@ from (
 where fits or n >= $1;
 
 -- match_release
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state
      from "public"."river_job" t where (t.state = 'running') and ($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
@@ -645,11 +900,22 @@ from (
 where fits or n >= $1;
 
 -- match_retry
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state
      from "public"."river_job" t where (t.state = 'discarded')
@@ -661,11 +927,22 @@ from (
 where fits or n >= $1;
 
 -- match_retry_cancelled
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state
      from "public"."river_job" t where (t.state = 'cancelled')
@@ -677,11 +954,22 @@ from (
 where fits or n >= $1;
 
 -- match_run_now
-select id, place, version, fits, n >= $1, state
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (s.error)::text offset 0) pgwake_error(e)) end
 from (
   select b.*, row_number() over () as n, coalesce(
-    ($4::text is null or strpos(lower(b.error), lower($4::text)) > 0)
-    and ($6::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $6::text), false) as fits
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
      from "public"."river_job" t where (t.state = 'scheduled')
@@ -761,20 +1049,32 @@ select (select count(*) from freed), (select count(*) from pgwake_found), (selec
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- repeats
-select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, left(r.error, 512), count(*) over ()
+select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over ()
 from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
-     then (t.metadata ->> 'river:rescue_count')::numeric end)::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
+     then (t.metadata ->> 'river:rescue_count')::numeric end)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'running') limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
      then (t.metadata ->> 'river:rescue_count')::numeric end)::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, left(case when starts_with((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 'Traceback (most recent call last)') then split_part(rtrim(right((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', -1) else split_part(ltrim(left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 1000), E'\n'), E'\n', 1) end, 200)
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
 ) r(id, kind, attempts, lost, error)
 order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
@@ -885,74 +1185,170 @@ order by 3 desc, 2
 limit $2;
 
 -- search_payloads
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'available') and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'scheduled') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'discarded') and ($4::text is null or $4::text = 'failed') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from (select * from "public"."river_job" t order by t.id desc limit $1) t where (t.state = 'completed') and ($4::text is null or $4::text = 'done') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'cancelled') and ($4::text is null or $4::text = 'cancelled') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3)
 union all
-(select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, b.error, b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, left((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, 512) as error, null::int8 as expiries, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as raw_error, (t.args) as payload
+(select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'pending') and ($4::text is null or $4::text = 'blocked') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
-   and ($5::text is null or regexp_replace(regexp_replace(btrim(regexp_replace(split_part(left(coalesce(b.raw_error, ''), 200), E'\n', 1), '[[:space:][:cntrl:]]+', ' ', 'g')), E'(?<!\\w)(''[^'']*''|"[^"]*"|`[^`]*`)(?!\\w)', '*', 'g'), E'\\m(?!(?<=(HTTP|SMTP|[Ss]tatus|[Cc]ode)\\W{1,2})[45]\\d\\d\\M)[\\w-]*\\d[\\w.:-]*', '*', 'g') = $5::text)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.raw_error)), lower($6::text)) > 0)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
    and b.payload::text ~ $7::text
  limit $3);

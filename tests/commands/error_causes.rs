@@ -109,3 +109,24 @@ async fn the_verdict_names_the_most_common_cause() {
     let detail = status["diagnosis"]["detail"].as_str().unwrap();
     assert!(detail.contains(": a.Failed: job *, caused by a.Down: HTTP 503"), "{detail}");
 }
+
+#[tokio::test]
+async fn pg_boss_errors_keep_their_name_and_code() {
+    let jobs = r#"
+        create schema pgboss;
+        create table pgboss.version as select 24 as version;
+        create type pgboss.job_state as enum ('created', 'retry', 'active', 'completed', 'cancelled', 'failed');
+        create table pgboss.job (
+          name text, id uuid default gen_random_uuid(), state pgboss.job_state default 'failed', data jsonb, output jsonb,
+          retry_count int default 0, retry_limit int default 0, singleton_key text, policy text, created_on timestamptz,
+          start_after timestamptz default now(), started_on timestamptz, completed_on timestamptz,
+          keep_until timestamptz, expire_in interval);
+        insert into pgboss.job (name, output) values
+          ('a', '{"name": "Declined", "message": "no", "stack": "Error: no\n    at f (a.js:1:2)"}'),
+          ('b', '{"name": "Error", "message": "no", "statusCode": 401}'),
+          ('c', '{"name": "Error", "message": "no", "stack": "Error: no\n    at f (a.js:1:2)"}'),
+          ('d', null)"#;
+    let causes = causes(&Scene::new(jobs, "").await, &[]);
+    let names: Vec<_> = causes.iter().map(|cause| cause["cause"].as_str().unwrap()).collect();
+    assert_eq!(names, ["Declined: no", "Error: error code 401: no", "Error: no", ""]);
+}

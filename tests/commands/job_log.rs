@@ -84,3 +84,19 @@ async fn every_log_of_attempts_can_be_read() {
         assert!(failed["attempt_log"].is_array(), "{library}: {failed:#}");
     }
 }
+
+#[tokio::test]
+async fn procrastinates_events_make_up_its_attempts() {
+    let tables = "
+        create table procrastinate_jobs (id bigint primary key, queue_name text, task_name text, lock text,
+          queueing_lock text, args jsonb, status text, scheduled_at timestamptz, attempts int default 0);
+        create table procrastinate_events (id serial, job_id bigint, type text, at timestamptz default now());
+        insert into procrastinate_jobs (id, queue_name, task_name, status) values (1, 'mail', 'send', 'succeeded');
+        insert into procrastinate_events (job_id, type)
+        select 1, unnest('{deferred,started,scheduled,deferred_for_retry,started,succeeded}'::text[])";
+    let done = job(&Scene::new(tables, "").await, "1");
+    let outcomes: Vec<_> =
+        done["attempt_log"].as_array().unwrap().iter().map(|past| &past["outcome"]).collect();
+    assert_eq!(outcomes, ["succeeded", "failed"]);
+    assert!(done["worker"].is_null(), "{done}");
+}

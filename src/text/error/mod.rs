@@ -65,7 +65,9 @@ fn read(error: &str) -> Headline {
 fn join(headline: &Headline, change: fn(&str) -> String) -> String {
     let finish = |line: &str| without_secrets(&change(&one_line(line)));
     let outer = finish(&headline.outer);
-    let inner = headline.inner.as_deref().map(finish).filter(|inner| !outer.contains(inner));
+    // JavaScript's plain `Error` adds nothing to the same message.
+    let is_new = |inner: &String| !outer.contains(inner.strip_prefix("Error: ").unwrap_or(inner));
+    let inner = headline.inner.as_deref().map(finish).filter(is_new);
     match inner {
         Some(inner) if inner.contains(&outer) => shorten(&inner, LONGEST),
         Some(inner) => {
