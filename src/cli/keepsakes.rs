@@ -1,8 +1,8 @@
 //! Writes what a person takes away from the dashboard: a recording of what's in memory, and the hand-over report.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::path::PathBuf;
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -45,9 +45,11 @@ impl Drop for Saving {
 }
 
 fn save_recording(setup: &Setup, memory: &Memory) -> io::Result<String> {
-    let name = Local::now().format("pgwake-%Y%m%d-%H%M%S%.3f.jsonl").to_string();
+    let name = Local::now().format("pgwake-%Y%m%d-%H%M%S.jsonl").to_string();
     let (path, file) = match create_file(name.as_ref(), 0o600, false) {
         Ok(file) => (PathBuf::from(name), file),
+        Err(e) if e.kind() == ErrorKind::AlreadyExists => return Err(exists(&name)),
+        Err(_) if state_file(&name).is_some_and(|path| path.exists()) => return Err(exists(&name)),
         Err(_) => open_in_state_folder(&name)?,
     };
     let mut writer = Writer::new(BufWriter::new(file), setup)?;
@@ -57,7 +59,18 @@ fn save_recording(setup: &Setup, memory: &Memory) -> io::Result<String> {
         writer.write(&event)?;
     }
     let length = age(last.saturating_sub(first.unwrap_or(last)) as f64 / 1e3);
-    Ok(format!("saved the last {length}: pgwake replay {}", clean(&path.to_string_lossy())))
+    Ok(format!("saved {length} to {}, for pgwake replay", shown(&path)))
+}
+
+fn exists(name: &str) -> io::Error {
+    io::Error::other(format!("{name} exists already; try again in a second"))
+}
+
+/// A path that's short enough for the footer.
+fn shown(path: &Path) -> String {
+    let in_home =
+        std::env::home_dir().and_then(|home| Some(Path::new("~").join(path.strip_prefix(home).ok()?)));
+    clean(&in_home.as_deref().unwrap_or(path).to_string_lossy())
 }
 
 fn open_in_state_folder(name: &str) -> io::Result<(PathBuf, File)> {
@@ -73,9 +86,7 @@ pub(super) fn save_report(report: &str) -> Event {
         file.write_all(report.as_bytes()).map(|()| path)
     });
     Event::Note(match saved {
-        Ok(path) => {
-            Note { warn: false, text: format!("the report is also in {}", clean(&path.to_string_lossy())) }
-        }
+        Ok(path) => Note { warn: false, text: format!("the report is also in {}", shown(&path)) },
         Err(e) => Note { warn: true, text: format!("can't save the report: {}", clean(&e.to_string())) },
     })
 }

@@ -60,8 +60,8 @@ pub(super) fn find(facts: Facts<'_>, finding: &Finding, judged: &Judged, watched
     let was_there = watched.seconds - (now - first_seen).as_seconds_f64() < FROM_THE_START_S;
     // The rebuilt past says nothing about a problem that began after it was read.
     let past = watched.past.filter(|past| was_there || past.at().is_some_and(|at| at >= first_seen));
-    let evidence = past.and_then(|past| by_past(past, finding, judged)).into_iter();
-    let evidence = evidence.chain(by_sample(facts, finding, judged)).min_by_key(|since| since.at);
+    let evidence = past.and_then(|past| by_past(past, finding, judged));
+    let evidence = evidence.or_else(|| by_sample(facts, finding, judged));
     let seen = Since { at: first_seen, or_earlier: was_there };
     evidence.filter(|since| since.at <= first_seen).unwrap_or(seen)
 }

@@ -31,7 +31,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     fs::create_dir_all(&folder).unwrap();
     let env = [("FOLDER", folder.to_str().unwrap()), ("DB", db.conninfo())];
     let script = r#"cd "$FOLDER" && XDG_STATE_HOME="$FOLDER" exec "$PGWAKE" "$DB""#;
-    let mut screen = Screen::shell(script, &env, (140, 42));
+    let mut screen = Screen::shell(script, &env, (200, 42));
     let overview = screen.wait_for(" from the table ·");
     assert!(overview.contains("jobs fail  since ") && overview.contains(" fail "), "{overview}");
     screen.press("7");
@@ -46,7 +46,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     assert!(screen.raw().windows(5).any(|bytes| bytes == b"\x1b]52;"), "the report wasn't copied");
 
     screen.press("qW");
-    screen.wait_for("pgwake replay pgwake-");
+    screen.wait_for(".jsonl, for pgwake replay");
     let files = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
     let file = files.into_iter().find(|path| path.extension().is_some_and(|it| it == "jsonl")).unwrap();
     let text = fs::read_to_string(&file).unwrap();
@@ -54,7 +54,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     let recording = pgwake::recording::read(text.as_bytes()).unwrap();
     assert_eq!(recording.broken, None);
     assert!(recording.events.iter().any(|it| matches!(it.event, Event::LastHour(_))));
-    let replay = Screen::start(&["replay", file.to_str().unwrap()], &[], (140, 42));
+    let replay = Screen::start(&["replay", file.to_str().unwrap()], &[], (200, 42));
     replay.wait("the same verdict", |text| {
         text.contains("jobs fail  since ") && text.contains("from the table")
     });
@@ -73,7 +73,7 @@ async fn actions_of_a_colleague_appear_once_and_so_do_my_own() {
     screen.wait_for("since ");
     screen.press(":1001\r");
     screen.wait_for("Job 1001");
-    screen.wait_for("a retry");
+    screen.wait_for("1 of 5");
     screen.press("a");
     screen.wait_for("becomes ready");
     screen.press("\r");
