@@ -80,7 +80,7 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
        t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
        case when t.has_error then array(
          select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -159,7 +159,7 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
        t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
        case when t.has_error then array(
          select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -186,7 +186,7 @@ select (select count(*) from (select from "pgwake"."jobs" t where (t."status" = 
 
 -- causes
 select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -926,7 +926,7 @@ select (select count(*) from (select 1 from "pgwake"."jobs" t where t."status" =
 -- job
 select * from (
 (select pgwake_state as state, left((t."id")::text, 1024) as id, left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -937,8 +937,8 @@ select * from (
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, null::int8 as p2, null::text as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
-    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, null::int8 as p2, null::text as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+    else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (t."last_error")::text offset 0) pgwake_error(e)) as full_error, left((t."locked_by")::text, 512) as worker from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
 
@@ -966,7 +966,7 @@ limit $1;
 -- job_with_payload
 select * from (
 (select pgwake_state as state, left((t."id")::text, 1024) as id, left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -977,14 +977,14 @@ select * from (
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, octet_length((t."payload")::text)::int8 as p2, left((t."payload")::text, 4096) as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
-    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, octet_length((t."payload")::text)::int8 as p2, left((t."payload")::text, 4096) as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+    else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (t."last_error")::text offset 0) pgwake_error(e)) as full_error, left((t."locked_by")::text, 512) as worker from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- jobs
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1004,7 +1004,7 @@ select * from (
  limit $3)
 union all
 (select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1024,7 +1024,7 @@ union all
  limit $3)
 union all
 (select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1044,7 +1044,7 @@ union all
  limit $3)
 union all
 (select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1064,7 +1064,7 @@ union all
  limit $3)
 union all
 (select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1149,7 +1149,7 @@ returning 1;
 
 -- match_give_up
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1182,7 +1182,7 @@ where fits or n >= $1;
 
 -- match_given_up
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1209,7 +1209,7 @@ where fits or n >= $1;
 
 -- match_release
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1236,7 +1236,7 @@ where fits or n >= $1;
 
 -- match_retry
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1263,7 +1263,7 @@ where fits or n >= $1;
 
 -- match_run_now
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1508,7 +1508,7 @@ select * from did where (select count(set_config('search_path', current_setting(
 
 -- repeats
 select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1613,7 +1613,7 @@ limit $2;
 
 -- search_payloads
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1634,7 +1634,7 @@ limit $2;
  limit $3)
 union all
 (select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1655,7 +1655,7 @@ union all
  limit $3)
 union all
 (select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1676,7 +1676,7 @@ union all
  limit $3)
 union all
 (select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1697,7 +1697,7 @@ union all
  limit $3)
 union all
 (select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)

@@ -79,7 +79,7 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
        t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
        case when t.has_error then array(
          select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -172,7 +172,7 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
        t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
        case when t.has_error then array(
          select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -271,7 +271,7 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
        t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
        case when t.has_error then array(
          select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -353,7 +353,7 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
        t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
        case when t.has_error then array(
          select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -398,7 +398,7 @@ limit $2;
 
 -- causes
 select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -536,7 +536,7 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 -- job
 select * from (
 (select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -547,8 +547,8 @@ select * from (
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
-    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+    else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
@@ -575,7 +575,7 @@ limit $1;
 
 -- job_log
 select a.number::int8, case when (a.at::timestamptz) > '-infinity' and (a.at::timestamptz) < '10000-01-01' then a.at::timestamptz end, left(a.worker::text, 512), left(a.outcome::text, 512), (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -602,7 +602,7 @@ from jsonb_array_elements(coalesce(nullif(to_jsonb(t.errors), 'null'), '[]')) wi
 -- job_with_payload
 select * from (
 (select pgwake_state as state, left((t.id)::text, 1024) as id, left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -613,14 +613,14 @@ select * from (
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 5000 + 3000 + 1)) <= 5000 + 3000 then e
-    else concat_ws(chr(10), left(e, 5000), '[...]', right(e, 3000)) end
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+    else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- jobs
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -640,7 +640,7 @@ select * from (
  limit $3)
 union all
 (select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -660,7 +660,7 @@ union all
  limit $3)
 union all
 (select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -680,7 +680,7 @@ union all
  limit $3)
 union all
 (select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -700,7 +700,7 @@ union all
  limit $3)
 union all
 (select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -720,7 +720,7 @@ union all
  limit $3)
 union all
 (select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -740,7 +740,7 @@ union all
  limit $3)
 union all
 (select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -760,7 +760,7 @@ union all
  limit $3)
 union all
 (select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -808,7 +808,7 @@ limit $1;
 
 -- match_give_up
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -847,7 +847,7 @@ where fits or n >= $1;
 
 -- match_give_up_blocked
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -874,7 +874,7 @@ where fits or n >= $1;
 
 -- match_release
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -901,7 +901,7 @@ where fits or n >= $1;
 
 -- match_retry
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -928,7 +928,7 @@ where fits or n >= $1;
 
 -- match_retry_cancelled
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -955,7 +955,7 @@ where fits or n >= $1;
 
 -- match_run_now
 select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1050,7 +1050,7 @@ where (select set_config('search_path', 'pg_catalog, "public", ' || current_sett
 
 -- repeats
 select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1186,7 +1186,7 @@ limit $2;
 
 -- search_payloads
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1207,7 +1207,7 @@ limit $2;
  limit $3)
 union all
 (select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1228,7 +1228,7 @@ union all
  limit $3)
 union all
 (select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1249,7 +1249,7 @@ union all
  limit $3)
 union all
 (select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1270,7 +1270,7 @@ union all
  limit $3)
 union all
 (select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1291,7 +1291,7 @@ union all
  limit $3)
 union all
 (select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1312,7 +1312,7 @@ union all
  limit $3)
 union all
 (select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
@@ -1333,7 +1333,7 @@ union all
  limit $3)
 union all
 (select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 1200)
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)

@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::settings::same_queue;
-use super::{Connect, Outcome, print, sampler_setup};
+use super::{Connect, Failure, Outcome, first_contact, print, sampler_setup};
 use crate::diagnosis::why_job_waits::describe_cause;
 use crate::model::{Backlog, Cause};
 use crate::sampler::SlowSampler;
@@ -20,10 +20,16 @@ pub struct FailuresArgs {
 }
 
 pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
-    let setup = sampler_setup(connect, args.conninfo)?;
+    let mut setup = sampler_setup(connect, args.conninfo)?;
     let settings = setup.conninfo.settings().to_vec();
-    let mut sampler = SlowSampler::new(setup);
-    let backlogs = sampler.pass().await?;
+    let backlogs = match SlowSampler::new(setup.clone()).pass().await {
+        Ok(backlogs) => backlogs,
+        Err(error) => {
+            let failure = Failure::of_opening(error, &setup.conninfo);
+            first_contact::add_guesses(connect, &mut setup, failure).await?;
+            Box::pin(SlowSampler::new(setup).pass()).await?
+        }
+    };
     if args.json {
         let all: Vec<_> = backlogs
             .iter()

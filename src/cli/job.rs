@@ -5,7 +5,9 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::watched::Watched;
-use super::{Connect, Failure, Outcome, failures, leases, operation, print, sampler_setup, settings};
+use super::{
+    Connect, Failure, Outcome, failures, first_contact, leases, operation, print, sampler_setup, settings,
+};
 use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
@@ -74,9 +76,16 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
 }
 
 async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {
-    let setup = sampler_setup(connect, None)?;
+    let mut setup = sampler_setup(connect, None)?;
     let settings = setup.conninfo.settings().to_vec();
-    let (Watched { samples, tracker, .. }, mut slow) = Watched::in_full(connect, setup).await?;
+    let (Watched { samples, tracker, .. }, mut slow) =
+        match Box::pin(Watched::in_full(connect, setup.clone())).await {
+            Ok(opened) => opened,
+            Err(failure) => {
+                first_contact::add_guesses(connect, &mut setup, failure).await?;
+                Box::pin(Watched::in_full(connect, setup)).await?
+            }
+        };
     let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for sample in &samples {
         let facts = tracker.facts(sample);

@@ -13,8 +13,12 @@ const START: u32 = 1_200;
 const END: u32 = 700;
 /// An error of more bytes than this is only searched if it starts like a trace or like JSON.
 const HUGE: u32 = 100_000;
-/// Characters from the start and the end of an error that is shown in full. Together they fit into a cleaned block.
-const FULL_START: u32 = 5_000;
+/// JSON up to this many characters is read whole, because any of its fields may count.
+const JSON: u32 = 5_000;
+/// An error up to this many characters is shown whole. It fits into a cleaned block.
+const FULL: u32 = 8_000;
+/// Characters that are shown of a longer one.
+const FULL_START: u32 = 4_000;
 const FULL_END: u32 = 3_000;
 
 impl Types {
@@ -35,10 +39,10 @@ impl Types {
         let inner = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      ");
         let excerpt = format!(
             "(select case when e is null or octet_length(e) <= {SHORT} then e\n    \
-             when octet_length(e) > {HUGE} and left(e, {START}) !~ ('^[[{{]|' || chr(10)) then left(e, {START})\n    \
+             when octet_length(e) > {HUGE} and left(e, {START}) !~ ('^[[{{]|' || chr(10)) then left(e, {END})\n    \
              when strpos(e, {frame}) > 0 then concat({python})\n    \
              when left(e, 1) in ('{{', '[') and right(e, 1) in ('}}', ']')\n      \
-               then case when length(e) <= {FULL_START} then e else left(e, {SHORT}) || {gap} || right(e, {SHORT}) end\n    \
+               then case when length(e) <= {JSON} then e else left(e, {SHORT}) || {gap} || right(e, {SHORT}) end\n    \
              else concat(left(e, {START}), {gap}, right(e, {END}), chr(10) || coalesce({inner})) end\n   \
              from (select ({error})::text offset 0) pgwake_error(e))"
         );
@@ -48,7 +52,7 @@ impl Types {
     /// An error for people to read. A very long one loses its middle, because a traceback has its exception at the end.
     pub(super) fn full_error(&self, error: &str) -> String {
         self.sendable(format!(
-            "(select case when e is null or length(left(e, {FULL_START} + {FULL_END} + 1)) <= {FULL_START} + {FULL_END} then e\n    \
+            "(select case when e is null or length(left(e, {FULL} + 1)) <= {FULL} then e\n    \
              else concat_ws(chr(10), left(e, {FULL_START}), {}, right(e, {FULL_END})) end\n   \
              from (select ({error})::text offset 0) pgwake_error(e))",
             literal(GAP.trim())
