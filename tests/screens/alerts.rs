@@ -113,7 +113,11 @@ fn missing_samples_raise_one_alert_that_resolves_when_they_return() {
     assert!(phase(&app, "numbers-stale").is_firing());
     assert_eq!(update(&mut app, Msg::Tick, now_at(8.0)), []);
     press(&mut app, Key::Char('!'));
-    assert!(text(&app, 9.0, 80, 24).contains("numbers are stale         firing"));
+    assert!(
+        text(&app, 9.0, 80, 24)
+            .lines()
+            .any(|row| row.contains("▲ numbers are stale ") && row.contains(" firing "))
+    );
     press(&mut app, Key::PageDown);
     press(&mut app, Key::Enter);
     let shown = text(&app, 9.0, 80, 24);

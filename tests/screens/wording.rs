@@ -81,3 +81,10 @@ fn a_text_colour_comes_with_a_background_or_not_at_all() {
     let unfilled = Theme::load("solarized-light").unwrap().unfilled();
     assert_eq!((unfilled.fill(), unfilled.style(Role::Text).fg), (None, None));
 }
+
+#[test]
+fn the_times_of_a_list_change_to_minutes_together() {
+    let mut app = busy();
+    keys(&mut app, "3");
+    assert_shows(&app, SIZE, &[" 1m03s", " 1m33s", " 1m52s"]);
+}

@@ -132,7 +132,7 @@ fn line(
     };
     let since = if narrow { String::new() } else { format!("{} ", fit(&word, 15)) };
     let longest = FINDINGS.iter().map(|finding| width(finding.title)).max().unwrap_or(0);
-    let name = (cells / 3).clamp(25, longest.max(25));
+    let name = (cells * 2 / 5).clamp(25, longest.max(25));
     let left = cells.saturating_sub(4 + name + 10 + width(&since));
     vec![
         ui.piece(if chosen { "▶ " } else { "  " }, Role::Accent),

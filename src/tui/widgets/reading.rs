@@ -7,7 +7,11 @@ use crate::tui::{Role, Ui};
 
 /// `1m58s`, `42s`: whole seconds, for countdowns.
 pub(in crate::tui) fn whole_seconds(seconds: f64) -> String {
-    age(seconds.max(0.0).floor()).replace(".0s", "s")
+    match seconds.max(0.0).floor() {
+        // as `1m ago` beside it does
+        s if s > 60.0 && s < 120.0 => format!("1m{:02}s", s - 60.0),
+        s => age(s).replace(".0s", "s"),
+    }
 }
 
 pub(in crate::tui) struct ReadingText {
