@@ -59,14 +59,12 @@ fn assert_grouped(causes: &[Value]) {
 
 #[tokio::test]
 async fn a_guessed_table_has_causes_with_whole_examples() {
-    let scene = Scene::new(
-        JOBS,
-        "update mail_jobs set finished_at = now()
-                                   - case when length(last_error) < 9000 then interval '1 min' else '0' end,
-                              locked_by = 'web-1';
-         insert into mail_jobs (job_type, status, finished_at) values ('card', 'pending', null)",
-    )
-    .await;
+    let long_examples = "
+        update mail_jobs set locked_by = 'web-1', last_error = (
+          select last_error from mail_jobs where job_type = 'card' order by length(last_error) desc limit 1)
+        where job_type = 'card';
+        insert into mail_jobs (job_type, status, finished_at) values ('card', 'pending', null)";
+    let scene = Scene::new(JOBS, long_examples).await;
     let causes = causes(&scene, &[]);
     assert_grouped(&causes);
     let example = causes[0]["example"].as_str().unwrap();
