@@ -66,7 +66,7 @@ fn stale_numbers_are_reported_and_hide_other_findings() {
     let app = after(|_, s| abandoned_queue(s));
     let found = app.diagnosis(now_at(END as f64 + 14.0));
     assert_eq!(found.name, "numbers-stale");
-    assert!(found.detail.starts_with("last sample 14s ago"), "{}", found.detail);
+    assert!(found.detail.starts_with("since 21:31 (14s) · last sample 14s ago"), "{}", found.detail);
     assert!(!found.detail.contains("also"), "{}", found.detail);
     let lagging = after(|_, s| {
         abandoned_queue(s);
@@ -129,7 +129,10 @@ fn without_a_worker_it_says_so_at_the_first_sample() {
     send(&mut app, 1.0, Event::Sample(Box::new(first)));
     let found = app.diagnosis(now_at(1.0));
     assert_eq!((found.name, found.level), ("no-worker", Level::Critical));
-    assert_eq!(found.detail, "1,204 ready, the oldest for 30.0s · none was started, or all have ended");
+    assert_eq!(
+        found.detail,
+        "since 21:25 (30s) · 1,204 ready, the oldest for 30.0s · none was started, or all have ended"
+    );
 }
 
 #[test]

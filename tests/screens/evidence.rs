@@ -47,10 +47,10 @@ fn a_table_lock_is_reported_with_the_waiter_and_its_blocker() {
     assert_eq!((d.name, d.headline.as_str()), ("table-locked", "table locked"));
     assert_eq!(
         d.detail,
-        "pid 4711 (migration) waits for 12.0s behind pid 4242 · all others wait behind it"
+        "since 21:31 (12s) · pid 4711 (migration) waits for 12.0s behind pid 4242 · all others wait behind it"
     );
     let d = told(lock(true, "ShareLock", 12.0));
-    assert_eq!(d.detail, "by pid 4711 (migration) for 12.0s · ShareLock, claims wait");
+    assert_eq!(d.detail, "since 21:31 (12s) · by pid 4711 (migration) for 12.0s · ShareLock, claims wait");
     // A brief lock is normal.
     assert_ne!(told(lock(true, "AccessExclusiveLock", 0.2)).name, "table-locked");
 }
@@ -75,7 +75,8 @@ fn a_prepared_transaction_that_locks_due_jobs_is_named() {
     assert_eq!((d.name, d.level), ("rows-locked", Level::Critical));
     assert_eq!(
         d.detail,
-        "prepared transaction order-4711 locked the first 20 jobs 10m ago · 40 ready, the oldest for 30.0s"
+        "since 21:21 (10m00s) · prepared transaction order-4711 locked the first 20 jobs 10m ago · \
+         40 ready, the oldest for 30.0s"
     );
     assert_ne!(told(2, 600.0).name, "rows-locked", "others can be claimed");
     assert_ne!(told(20, 0.1).name, "rows-locked", "a claim at work");
@@ -97,7 +98,7 @@ fn the_notify_lock_holder_is_reported_with_its_wait_event() {
     let d = app.diagnosis(end());
     assert_eq!(
         d.detail,
-        "pid 4711 (shop) has the NOTIFY commit lock, waiting for IPC/SyncRep · 3 waiting for up to 12.0s"
+        "since 21:31 (12s) · pid 4711 (shop) has the NOTIFY commit lock, waiting for IPC/SyncRep · 3 waiting for up to 12.0s"
     );
 }
 
