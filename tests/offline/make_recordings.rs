@@ -6,6 +6,8 @@
 //! PGWAKE_WRITE_DOCS=1 cargo test --test offline     # redraws the pictures from them
 //! ```
 //!
+//! `-- --ignored record_the_tour` makes the tour's recording, in two minutes.
+//!
 //! Filling the notification queue would take gigabytes, so `compose` derives that recording from the calm one
 //! by raising the queue usage. Everything else is real, except that the server's address and the workers' host
 //! get neutral names, and the unused queue is left out.
@@ -25,8 +27,11 @@ use tokio_postgres::{Client, NoTls};
 
 /// How long a scenario is recorded, in seconds. The overview's chart shows five minutes.
 const LENGTH: u64 = 320;
-/// How long the incident for the animated picture is recorded, in seconds.
-const INCIDENT: u64 = 66;
+/// How long the incident of the tour and the animated picture is recorded, in seconds. It goes on for over a minute after
+/// the fix, because the claim success rate looks back that far.
+const INCIDENT: u64 = 126;
+/// The seconds of the incident that nobody looks at. They are kept without leases and job types.
+const SKIPPED: std::ops::Range<u64> = 66..112;
 /// How many seconds are kept from the end of a raw recording.
 const KEPT: u64 = 305;
 
@@ -166,7 +171,6 @@ fn stage() {
             runtime.block_on(story());
         })
     };
-    run(|| Box::pin(incident())).join().unwrap();
     let stories = [run(|| Box::pin(calm())), run(|| Box::pin(stuck())), run(|| Box::pin(deaf()))];
     for story in stories {
         story.join().unwrap();
@@ -264,7 +268,6 @@ async fn incident() {
 #[test]
 #[ignore = "writes tests/recordings; see the module"]
 fn compose() {
-    write("incident", &cut(read("incident"), INCIDENT));
     let names = ["calm", "stuck-holder", "dead-listener"];
     for name in names {
         write(name, &cut(read(name), LEASES));
@@ -272,6 +275,22 @@ fn compose() {
     let mut full = cut(read("calm"), LEASES);
     fill_queue(&mut full);
     write("full-queue", &full);
+}
+
+#[tokio::test]
+#[ignore = "takes two minutes and writes src/cli/tour.jsonl; see the module"]
+async fn record_the_tour() {
+    fs::create_dir_all(raw()).unwrap();
+    incident().await;
+    let mut events = cut(read("incident"), INCIDENT + 1);
+    events.retain_mut(|event| {
+        let is_skipped = SKIPPED.contains(&(event.mono_ms / 1000));
+        if let (true, Event::Sample(sample)) = (is_skipped, &mut event.event) {
+            sample.leases = Reading::unknown(Trouble::NotApplicable("left out of this recording".into()));
+        }
+        !(is_skipped && matches!(event.event, Event::Backlog(_)))
+    });
+    write("incident", &events);
 }
 
 fn read(name: &str) -> Vec<Stamped> {
