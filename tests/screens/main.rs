@@ -20,4 +20,5 @@ mod sizes;
 mod tracker;
 mod update;
 mod view;
+mod wakeups;
 mod wording;

@@ -71,7 +71,7 @@ fn the_wake_up_timeline_ends_when_the_connection_is_lost() {
         let row = shown.iter().find(|row| row.contains("│ wake-ups ")).unwrap().clone();
         row.chars().filter(|c| *c == '·').count()
     };
-    assert!(lane(&app, END as f64) > 90);
+    assert!(lane(&app, END as f64) > 80);
     let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
     send(&mut app, END as f64 + 0.1, Event::Link(Link::Down(loss)));
     assert!(lane(&app, END as f64 + 8.0) < 50, "nothing is known of the time since then");

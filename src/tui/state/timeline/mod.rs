@@ -1,5 +1,7 @@
 //! Individual steps of workers and producers: a job's path from commit to finish, and each worker's activity over time.
 
+mod path;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -137,15 +139,45 @@ impl Steps {
 
     /// Count per column: jobs committed if `who` is the producer, or wake-ups received if it's the dashboard.
     pub fn counts(&self, who: &Who, edges: &[DateTime<Utc>]) -> Vec<u64> {
-        let lane = self.lanes.get(who);
         let number = |moment: &TimedStep| match moment.step {
             Step::Committed { jobs: n, .. } | Step::Heard(n) => n,
             _ => 0,
         };
-        let within = |edge: &[DateTime<Utc>]| {
-            lane.into_iter().flatten().filter(|m| m.at >= edge[0] && m.at < edge[1]).map(number).sum()
+        edges.windows(2).map(|edge| self.of(who, edge[0], edge[1]).map(number).sum()).collect()
+    }
+
+    /// The steps of `who` from `from` until just before `to`.
+    pub(crate) fn of(
+        &self,
+        who: &Who,
+        from: DateTime<Utc>,
+        to: DateTime<Utc>,
+    ) -> impl DoubleEndedIterator<Item = &TimedStep> + use<'_> {
+        self.lanes.get(who).into_iter().flat_map(move |lane| {
+            let first = lane.partition_point(|m| m.at < from);
+            lane.range(first..lane.partition_point(|m| m.at < to).max(first))
+        })
+    }
+
+    /// The most jobs that a worker ran at once in each column.
+    pub(crate) fn running(&self, who: &Who, edges: &[DateTime<Utc>]) -> Vec<u64> {
+        let mut steps = self.lanes.get(who).into_iter().flatten().peekable();
+        let mut held = 0;
+        let mut most_until = |end: &DateTime<Utc>| {
+            let mut most = held;
+            while let Some(moment) = steps.next_if(|m| m.at < *end) {
+                match moment.step {
+                    Step::Claimed { jobs, .. } => held += jobs,
+                    Step::Finished { left, .. } => held = left,
+                    Step::Looked(ScanReason::Startup) => held = 0,
+                    _ => {}
+                }
+                most = most.max(held);
+            }
+            most
         };
-        edges.windows(2).map(within).collect()
+        // The first edge only starts the first column.
+        edges.iter().map(&mut most_until).skip(1).collect()
     }
 
     /// Activity of a worker in each column.
@@ -181,37 +213,6 @@ impl Steps {
         // The first edge only starts the first column, so drop the cell that ends there.
         cells.drain(..cells.len().min(1));
         cells
-    }
-
-    /// The steps of the most recently finished job: its commit (if known), the wake-ups, the claim and the result.
-    pub fn path(&self, until: DateTime<Utc>) -> Vec<Line> {
-        let ends = self.lanes.iter().filter_map(|(who, lane)| {
-            let done = lane
-                .iter()
-                .rfind(|m| m.at <= until && matches!(m.step, Step::Finished { id: Some(_), .. }))?;
-            Some((who, lane, done))
-        });
-        let Some((worker, lane, done)) = ends.max_by_key(|(_, _, done)| done.at) else { return Vec::new() };
-        let Step::Finished { id: Some(job), .. } = &done.step else { return Vec::new() };
-        let is_claim =
-            |m: &&TimedStep| m.at <= done.at && matches!(&m.step, Step::Claimed { id, .. } if id == job);
-        let Some(claimed) = lane.iter().rfind(is_claim) else { return Vec::new() };
-        let before = lane.iter().rev().skip_while(|m| m.at >= claimed.at);
-        let woken = before.take_while(|m| matches!(m.step, Step::Heard(_) | Step::Looked(_))).last();
-        let first = woken.unwrap_or(claimed).at;
-        let commits = self.lanes.get(&Who::Producer).into_iter().flatten();
-        let commit =
-            commits.rev().find(|m| m.at <= first && matches!(m.step, Step::Committed { wakeups: 1.., .. }));
-        let commit = commit.filter(|m| first - m.at < TOGETHER);
-        let from = commit.map_or(first, |m| m.at);
-        let steps = self.between(from, done.at).filter(|(who, m)| match &m.step {
-            Step::Committed { .. } => commit.is_some_and(|c| c.at == m.at),
-            Step::Heard(_) => **who != Who::Dashboard && m.at <= first + TOGETHER && m.at < claimed.at,
-            Step::Finished { .. } => m.at == done.at && *who == worker,
-            Step::FoundNothing => true,
-            _ => *who == worker && m.at <= claimed.at,
-        });
-        to_lines(steps)
     }
 
     pub fn story(&self, from: DateTime<Utc>, to: DateTime<Utc>) -> Vec<Line> {
@@ -416,11 +417,11 @@ mod tests {
         assert_eq!(
             path,
             [
-                "0 producer: COMMIT of 1 job and 1 wake-up (NOTIFY)",
-                "1 2 workers: hear 1 wake-up, and wait a moment for more",
-                "134 a: claims job 7 (mail) in 1.1 ms",
+                "0 producer: COMMIT of job 7, with a wake-up",
+                "1 2 workers: hear the wake-up (NOTIFY)",
+                "134 a: claims job 7 (mail)",
                 "251 b: finds no job left to claim",
-                "430 a: job 7 done",
+                "430 a: job 7 done: waited 134 ms + ran 296 ms",
             ]
         );
         assert!(one_job().path(at(1_400)).is_empty(), "it isn't done yet");
@@ -438,5 +439,6 @@ mod tests {
         assert_eq!(look("a"), [Unknown, Woken, Working, Working, Working, Working, Asleep]);
         assert_eq!(look("b"), [Unknown, Woken, Debouncing, FoundNothing, Asleep, Asleep, Asleep]);
         assert_eq!(one_job().counts(&Who::Producer, &edges), [0, 1, 0, 0, 0, 0, 0]);
+        assert_eq!(one_job().running(&worker("a"), &edges), [0, 0, 1, 1, 1, 1, 0]);
     }
 }

@@ -1,0 +1,40 @@
+//! The Wake-ups screen: a job's steps in milliseconds, a timeline per worker, and how much waiting wake-ups save.
+
+mod jobs;
+mod lanes;
+mod lesson;
+mod waits;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::tui::Ui;
+use lanes::{Lanes, Window};
+
+/// Width of the column that says who acts, in cells.
+const NAME: usize = 14;
+/// Rows for the steps of one job, with their frame.
+const ONE_JOB: u16 = 5 + 2;
+const FRAME: u16 = 2;
+
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let guide = ui.app.world().guide.as_ref().map(|(guide, _)| guide);
+    if let Some((since, until)) = guide.and_then(|guide| Some((guide.since?, guide.until))) {
+        return lesson::draw(ui, buf, area, since, until);
+    }
+    let lanes = Lanes::live(ui, Window::live(ui, area.width));
+    // When space is tight, the timelines come first, then the steps, then the waits.
+    let least = (lanes.least_rows() + FRAME).min(area.height);
+    let least = if area.height - least <= FRAME { area.height } else { least };
+    let value = match (area.height - least).saturating_sub(ONE_JOB) {
+        rows if rows < waits::HEIGHT - 1 => 0,
+        rows => rows.min(waits::HEIGHT),
+    };
+    let spare = (area.height - least).saturating_sub(ONE_JOB + value);
+    let height = (lanes.rows_within((least + spare * 3 / 5).saturating_sub(FRAME)) + FRAME).max(least);
+    let top = Rect { height: area.height.saturating_sub(height + value), ..area };
+    let middle = Rect { y: top.bottom(), height, ..area }.intersection(area);
+    jobs::draw(ui, buf, top);
+    lanes::draw_live(ui, buf, middle, &lanes);
+    waits::draw(ui, buf, Rect { y: middle.bottom(), height: value, ..area });
+}

@@ -1,0 +1,109 @@
+//! The Wake-ups screen under load, and after a lesson.
+
+use std::fs::File;
+use std::io::BufReader;
+use std::time::Duration;
+
+use chrono::TimeDelta;
+use pgwake::config::keys::Key;
+use pgwake::model::*;
+use pgwake::recording;
+use pgwake::tui::state::playback::Playback;
+use pgwake::tui::state::{App, Msg, Setup, update};
+use pgwake::tui::{Theme, screenshot};
+
+use crate::fixtures::*;
+
+fn rows(app: &App, size: (u16, u16), now: Now) -> Vec<String> {
+    let mut app = app.clone();
+    update(&mut app, Msg::Resize(size.0, size.1), now);
+    let buf = screenshot::screen(&mut app, size, now, &Theme::load("dark").unwrap());
+    (0..size.1).map(|y| (0..size.0).map(|x| buf[(x, y)].symbol()).collect()).collect()
+}
+
+fn row<'a>(rows: &'a [String], part: &str) -> &'a str {
+    rows.iter().find(|row| row.contains(part)).unwrap_or_else(|| panic!("no {part}:\n{}", rows.join("\n")))
+}
+
+/// Job 7 is committed with others, and waits while its worker is busy. More commits and wake-ups follow meanwhile.
+fn under_load() -> App {
+    let mut app = calm();
+    let claimed = |jobs, id: &str, waited_ms| {
+        let (id, job_type) = (id.to_owned(), "mail".to_owned());
+        Step::Claimed {
+            jobs,
+            id,
+            job_type,
+            ms: 1.0,
+            reason: ScanReason::Notify,
+            waited_ms: Some(waited_ms),
+        }
+    };
+    let done = |jobs, id: Option<&str>, left| Step::Finished {
+        jobs,
+        id: id.map(str::to_owned),
+        how: "done".into(),
+        left,
+    };
+    let commit = |jobs| Step::Committed { jobs, wakeups: 1 };
+    let worker = vec![
+        (2, Step::Heard(1)),
+        (20, claimed(3, "4", 19.0)),
+        (302, Step::Heard(1)),
+        (480, done(1, None, 2)),
+        (500, claimed(1, "7", 499.0)),
+        (602, Step::Heard(1)),
+        (750, done(2, Some("7"), 1)),
+    ];
+    let start = app.server_now(now_at(END as f64)) - TimeDelta::seconds(8);
+    let producer = vec![(0, commit(12)), (300, commit(5)), (600, commit(9))];
+    for (who, steps) in [(Who::Producer, producer), (Who::Worker("mail-worker-3".into()), worker)] {
+        let timed = |(ms, step)| TimedStep { at: start + TimeDelta::milliseconds(ms), step };
+        let moments = steps.into_iter().map(timed).collect();
+        send(&mut app, END as f64, Event::Moments(Moments { queue: "jobs".into(), who, moments }));
+    }
+    press(&mut app, Key::Char('6'));
+    app
+}
+
+#[test]
+fn under_load_the_followed_job_begins_at_its_own_commit_and_its_times_add_up() {
+    let shown = rows(&under_load(), (80, 24), now_at(END as f64));
+    assert!(row(&shown, "COMMIT of job 7 and 11 more").contains(" 0.0 ms "));
+    assert!(row(&shown, "claims job 7 (mail)").contains(" 500 ms "));
+    assert!(row(&shown, "job 7 done: waited 500 ms + ran 250 ms").contains(" 750 ms "));
+}
+
+#[test]
+fn a_commit_is_one_mark_whatever_its_size_and_a_workers_bar_is_as_high_as_its_load() {
+    let shown = rows(&under_load(), (109, 24), now_at(END as f64));
+    assert!(row(&shown, "│ commits ").contains("·◆··◆··◆·"), "{shown:#?}");
+    let bars = row(&shown, "│ mail-worker-3 ");
+    assert!(bars.contains("▆▆▆") && bars.contains("▂▂▂") && !bars.contains('█'), "{bars}");
+}
+
+#[test]
+fn a_lesson_keeps_its_statements_and_timelines_on_a_small_screen_long_after_its_end() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recordings/lesson-at-commit.jsonl");
+    let events = recording::read(BufReader::new(File::open(path).unwrap())).unwrap().events;
+    let mut playback = Playback::new(Setup::new("demo"), events);
+    let mut app = playback.app();
+    playback.go(&mut app, playback.end());
+    let end = playback.now();
+    let later = Now { mono: end.mono + Duration::from_secs(4), wall: end.wall + TimeDelta::seconds(4) };
+    let body = |height, now| rows(&app, (80, height), now).split_off(3);
+    // A verdict with trouble takes up to two more rows.
+    for height in [22, 23, 24] {
+        let shown = body(height, later);
+        for part in ["BEGIN, adds a job, NOTIFY …", "COMMIT of 1 job", "NOTIFY, ROLLBACK", "hear 1 wake-up"]
+        {
+            row(&shown, part);
+        }
+        let producer = row(&shown, "│ producer ");
+        assert!(["BEGIN", "◆COMMIT", "ROLLBACK"].iter().all(|word| producer.contains(word)), "{producer}");
+        assert!(row(&shown, "│ steady-1 ").contains('◉'), "{shown:#?}");
+    }
+    let sooner =
+        Now { mono: later.mono - Duration::from_secs(2), wall: later.wall - TimeDelta::seconds(2) };
+    assert_eq!(body(24, sooner), body(24, later), "nothing scrolls away");
+}
