@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use super::event_loop::SuspendRequest;
 use super::handler::{HandlerSource, JobHandler};
 use crate::demo::Demo;
-use crate::model::{ActionEvent, Ended, Event, Guide, Intent, Preview, Sink, TableIntent, WorkerEvent};
+use crate::model::{ActionEvent, Ended, Event, Intent, Preview, Sink, TableIntent, WorkerEvent};
 use crate::operations::{Operator, Stopper};
 use crate::postgres::Listener;
 use crate::queue::QueueError;
@@ -290,10 +290,7 @@ async fn carry_out(
         Intent::Fault(fault) => {
             let Some(demo) = demo else { return };
             match demo.inject(*fault).await {
-                Ok(text) => {
-                    sink.emit(Event::Action(ActionEvent::FaultDone { text: text.clone() }));
-                    sink.emit(Event::Guide(Guide::of_fault(*fault, text)));
-                }
+                Ok(text) => sink.emit(Event::Action(ActionEvent::FaultDone { text })),
                 Err(e) => refuse(sink, "inject a fault", &e.to_string()),
             }
         }

@@ -15,7 +15,7 @@ const LOCKED: usize = 200;
 const NOTIFICATIONS: i64 = 4000;
 
 pub(super) struct Blocker {
-    pub pids: Vec<i32>,
+    pids: Vec<i32>,
     /// Sessions and tasks that end when this is dropped.
     _kept: Box<dyn Send>,
 }
@@ -27,6 +27,22 @@ impl Blocker {
 }
 
 impl Demo {
+    /// Whether this fault still blocks. It's forgotten if somebody has ended all of its sessions.
+    pub(super) async fn is_blocking(&self, fault: Fault) -> bool {
+        let mut blockers = self.blockers.lock().await;
+        let Some(blocker) = blockers.get(&fault) else { return false };
+        let left = async {
+            Ok::<_, DemoError>(
+                queue::count_sessions(&self.session(Purpose::Command).await?, &blocker.pids).await?,
+            )
+        };
+        // The standby's name stays in the server's settings until the fault is chosen again.
+        if fault != Fault::HoldCommit && matches!(left.await, Ok(0)) {
+            blockers.remove(&fault);
+        }
+        blockers.contains_key(&fault)
+    }
+
     /// Starts a blocking fault, or ends it if it's already active.
     pub(super) async fn toggle_blocker(&self, fault: Fault) -> Result<String, DemoError> {
         match self.blockers.lock().await.entry(fault) {

@@ -3,10 +3,12 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use super::producers::Producer;
-use super::workers::{FIRST, Workers, crash_publisher};
+use chrono::Utc;
+
+use super::producers::{Producer, committed};
+use super::workers::{FIRST, SECOND, Workers, crash_publisher};
 use super::{Demo, DemoError, Halt};
-use crate::model::Fault;
+use crate::model::{Event, Fault, Guide, Injection, InjectionStage};
 use crate::postgres::{Purpose, Session};
 use crate::queue;
 use crate::text::counted;
@@ -15,20 +17,60 @@ use crate::text::counted;
 const MISSED: usize = 100;
 
 impl Demo {
-    /// Injects one fault and says what happened. The LISTEN sessions it kills include the dashboard's.
+    /// Injects one fault, or ends it if it lasts, and says what happened. The sink gets the fault's guide. The LISTEN
+    /// sessions it kills include the dashboard's.
     pub async fn inject(&self, fault: Fault) -> Result<String, DemoError> {
         // Continue on error: the fault may release the lock that `end_lesson` waits for.
         let was_in_lesson = self.end_lesson().await.unwrap_or(true);
+        let ends_lesson = was_in_lesson && fault == Fault::PauseProducers;
+        let is_undo = ends_lesson || self.is_active(fault).await;
+        let is_muted = self.controls.is_muted();
+        let mut injection = Injection { is_muted, ..Injection::new(fault, InjectionStage::Begins) };
+        if !is_undo {
+            self.announce(injection.clone(), "…");
+        }
+        let outcome = if ends_lesson {
+            Ok("the lesson is over, and the producers have resumed".to_owned())
+        } else {
+            self.carry_out(&mut injection).await
+        };
+        injection.stage = match outcome {
+            Ok(_) if is_undo => InjectionStage::Undone,
+            Ok(_) => InjectionStage::Done,
+            Err(_) => InjectionStage::Failed,
+        };
+        self.announce(injection, outcome.as_deref().unwrap_or_default());
+        outcome
+    }
+
+    fn announce(&self, injection: Injection, text: &str) {
+        let injection = Injection { at: Some(Utc::now()), ..injection };
+        self.emit(Event::Guide(Guide::of_injection(injection, text.to_owned())));
+    }
+
+    /// Whether choosing this fault now ends it.
+    async fn is_active(&self, fault: Fault) -> bool {
         match fault {
-            Fault::PauseProducers if was_in_lesson => {
-                Ok("the lesson is over, and the producers have resumed".to_owned())
-            }
+            Fault::MuteWakeups => self.controls.is_muted(),
+            Fault::PauseProducers => self.controls.is_paused(),
+            Fault::KillWorkers => self.workers.lock().await.is_none(),
+            _ => self.is_blocking(fault).await,
+        }
+    }
+
+    /// Notes in `injection` whom the fault hit.
+    async fn carry_out(&self, injection: &mut Injection) -> Result<String, DemoError> {
+        let fault = injection.fault;
+        match fault {
             Fault::KillListener => {
                 let session = self.session(Purpose::Command).await?;
                 let n = queue::terminate_listeners(&session).await?;
                 Ok(format!("{n} listen sessions were terminated"))
             }
-            Fault::FreezeListener => self.freeze_listener().await,
+            Fault::FreezeListener => {
+                injection.worker = Some(SECOND.to_owned());
+                self.freeze_listener().await
+            }
             Fault::ListenerDown => self.add_jobs_without_workers().await,
             Fault::HoldQueue
             | Fault::DeafListener
@@ -48,7 +90,9 @@ impl Demo {
             }
             Fault::Burst => {
                 let muted = self.controls.is_muted();
-                let n = self.producer().await?.add_burst(muted).await?;
+                let producer = self.producer().await?;
+                let n = producer.add_burst(muted).await?;
+                self.emit(committed(n as u64, if muted { 0 } else { n as u64 }));
                 let wake = if muted { "no wake-up (muted)" } else { "a wake-up each" };
                 Ok(format!("{n} jobs in one commit, {wake}"))
             }
@@ -56,10 +100,18 @@ impl Demo {
                 let workers = self.workers.lock().await;
                 let workers = workers.as_ref().ok_or(DemoError::NoWorker)?;
                 let crash = workers.crash_one().await.ok_or(DemoError::NoWorker)?;
+                injection.worker = Some(crash.name.clone());
+                injection.held = crash.held.map(|held| held.jobs);
                 let lease = self.worker_config.options.doomed_lease.as_secs();
-                Ok(format!("{}; its leases expire within {lease} s", crash.describe()))
+                Ok(match crash.held {
+                    Some(held) if held.jobs + held.messages == 0 => crash.describe(),
+                    _ => format!("{}; its leases expire within {lease} s", crash.describe()),
+                })
             }
-            Fault::StopWorker => self.stop_worker().await,
+            Fault::StopWorker => {
+                injection.worker = Some(FIRST.to_owned());
+                self.stop_worker().await
+            }
             Fault::KillWorkers => {
                 let mut workers = self.workers.lock().await;
                 if workers.take().is_some() {
@@ -68,7 +120,7 @@ impl Demo {
                 *workers = Some(Workers::start(&self.worker_config, true));
                 Ok("the workers were started again".to_owned())
             }
-            Fault::CrashPublisher => self.crash_publisher().await,
+            Fault::CrashPublisher => self.crash_publisher(injection).await,
             Fault::Poison => {
                 let id = self.producer().await?.add_poison(self.controls.is_muted()).await?;
                 Ok(format!("job {id} fails every time, and is marked failed after the fifth attempt"))
@@ -82,11 +134,10 @@ impl Demo {
 
     async fn freeze_listener(&self) -> Result<String, DemoError> {
         let session = self.session(Purpose::Command).await?;
-        let mut pids = queue::listeners(&session).await?;
-        // Skip listeners that other faults started: they aren't workers.
-        let blockers = self.blockers.lock().await;
-        pids.retain(|pid| !blockers.values().any(|blocker| blocker.pids.contains(pid)));
-        let pid = fastrand::choice(&pids).copied().ok_or(DemoError::NoListener)?;
+        let pid = self.worker_config.second_listener.load(Ordering::Relaxed);
+        if !queue::listeners(&session).await?.contains(&pid) {
+            return Err(DemoError::NoListener);
+        }
         let pid = u32::try_from(pid).map_err(|_| DemoError::NoListener)?;
         self.server.control(move |server| server.freeze_backend(pid)).await?;
         let (server, frozen_for) = (self.server.clone(), self.worker_config.options.frozen_for);
@@ -120,14 +171,14 @@ impl Demo {
         ))
     }
 
-    async fn crash_publisher(&self) -> Result<String, DemoError> {
+    async fn crash_publisher(&self, injection: &mut Injection) -> Result<String, DemoError> {
         let producer = self.producer().await?;
-        let number = self.publishers.fetch_add(1, Ordering::Relaxed) + 1;
-        let crash = crash_publisher(&self.worker_config, number, &producer).await?;
+        let name = format!("publisher-{}", self.publishers.fetch_add(1, Ordering::Relaxed) + 1);
+        let published = crash_publisher(&self.worker_config, &name, &producer).await?;
+        injection.worker = Some(name.clone());
         Ok(format!(
-            "{} crashed with {} published, but not marked SENT; sent again within {} s",
-            crash.name,
-            counted(crash.jobs as u64, "message"),
+            "{name} crashed with {} published, but not marked SENT; sent again within {} s",
+            counted(published as u64, "message"),
             self.worker_config.options.doomed_lease.as_secs()
         ))
     }

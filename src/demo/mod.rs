@@ -146,6 +146,7 @@ impl Demo {
             settings: worker_settings(options.fallback),
             options,
             runtime: Handle::current(),
+            second_listener: Arc::default(),
         };
         let workers = Workers::start(&worker_config, true);
         let sink = worker_config.options.sink.clone();

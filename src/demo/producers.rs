@@ -5,16 +5,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use chrono::{TimeDelta, Utc};
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::sleep;
 
 use super::DemoError;
-use crate::model::{Event, Moments, Sink, Step, TimedStep, Who};
+use crate::model::{Event, Moments, POISON, Sink, Step, TimedStep, Who};
 use crate::postgres::{Backoff, Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{NewJob, Queue, enqueue_one_by_one};
 
-/// Time between commits. Each commit that adds jobs is one wake-up.
-const TICK: Duration = Duration::from_millis(100);
+/// Milliseconds between commits. Each commit that adds jobs is one wake-up. The gaps are uneven and a few columns wide, so
+/// that the Wake-ups screen shows which wake-up belongs to which commit.
+const GAPS_MS: std::ops::Range<u64> = 200..600;
 /// After an outage, make up for at most this much time, so that no flood follows.
 const CATCH_UP: Duration = Duration::from_secs(1);
 /// Period of the rate's sine wave in seconds, and its amplitude as a fraction of the rate.
@@ -38,7 +39,7 @@ const SOMETIMES_FAILS: u32 = 100;
 const ALWAYS_FAILS: u32 = 1000;
 const SCHEDULED_PERCENT: u32 = 3;
 
-const BURST: usize = 1000;
+const BURST: usize = crate::model::BURST as usize;
 
 /// The rate of the producers, and switches that people use during the demo.
 #[derive(Debug, Default)]
@@ -119,7 +120,7 @@ impl Producer {
 
     /// Adds a job that fails every time. Returns its id.
     pub(super) async fn add_poison(&self, muted: bool) -> Result<String, DemoError> {
-        let ids = self.add(&self.jobs, &[new_job("poison", 200, 1.0)], muted).await?;
+        let ids = self.add(&self.jobs, &[new_job(POISON, 200, 1.0)], muted).await?;
         Ok(ids.into_iter().next().unwrap_or_default())
     }
 
@@ -154,11 +155,9 @@ pub(super) async fn produce(
     loop {
         if let Ok(producer) = Producer::connect(&conninfo, &profiles).await {
             backoff = Backoff::default();
-            let mut tick = interval(TICK);
-            tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
             let mut last = began.elapsed();
             loop {
-                tick.tick().await;
+                sleep(Duration::from_millis(fastrand::u64(GAPS_MS))).await;
                 let now = began.elapsed();
                 let (jobs, messages) =
                     flow.advance(now, now.saturating_sub(last).min(CATCH_UP), controls.rate());
@@ -167,7 +166,7 @@ pub(super) async fn produce(
                 let jobs: Vec<NewJob> = (0..jobs).map(|_| random_job(muted)).collect();
                 let messages: Vec<NewJob> = (0..messages).map(|_| random_message()).collect();
                 if let Some(sink) = sink.as_ref().filter(|_| !jobs.is_empty()) {
-                    sink.emit(committed(&jobs, muted));
+                    sink.emit(committed(jobs.len() as u64, u64::from(!muted)));
                 }
                 let added = async {
                     producer.add(&producer.jobs, &jobs, muted).await?;
@@ -179,13 +178,13 @@ pub(super) async fn produce(
                 }
             }
         }
-        tokio::time::sleep(backoff.next_pause()).await;
+        sleep(backoff.next_pause()).await;
     }
 }
 
-/// The event for a producer that is about to commit jobs. The server is local, so it shares our clock.
-fn committed(jobs: &[NewJob], muted: bool) -> Event {
-    let step = Step::Committed { jobs: jobs.len() as u64, wakeups: u64::from(!muted) };
+/// The event for a producer that commits jobs. The server is local, so it shares our clock.
+pub(super) fn committed(jobs: u64, wakeups: u64) -> Event {
+    let step = Step::Committed { jobs, wakeups };
     let moments = vec![TimedStep { at: Utc::now(), step }];
     Event::Moments(Moments { queue: "jobs".to_owned(), who: Who::Producer, moments })
 }
@@ -252,6 +251,11 @@ fn random_job(muted: bool) -> NewJob {
     job
 }
 
+/// Whether this is the topic of a message in the outbox, and not the type of a job.
+pub(super) fn is_topic(job_type: &str) -> bool {
+    TOPICS.contains(&job_type)
+}
+
 fn random_message() -> NewJob {
     let topic = TOPICS[fastrand::usize(0..TOPICS.len())];
     let order = fastrand::u32(1000..9999);
@@ -276,7 +280,7 @@ mod tests {
             let mut sum = 0;
             for tenth in 0..10 {
                 let now = Duration::from_millis(second * 1000 + tenth * 100);
-                let (j, m) = flow.advance(now, TICK, 40.0);
+                let (j, m) = flow.advance(now, Duration::from_millis(100), 40.0);
                 sum += j;
                 messages += m;
             }

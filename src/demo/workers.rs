@@ -1,7 +1,7 @@
 //! The demo's workers: two steady ones, a slow one, and one that crashes now and then while it runs jobs.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
@@ -9,18 +9,20 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::producers::Producer;
+use super::producers::{Producer, is_topic};
 use super::{DemoError, DemoOptions};
 use crate::config;
-use crate::model::{Event, Listen, Note, Sink};
-use crate::postgres::Conninfo;
-use crate::queue::Job;
+use crate::model::{Event, LOST_LISTEN, Listen, Note, Sink};
+use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
+use crate::queue::{self, Job, Leased};
 use crate::text::counted;
 use crate::worker::{self, Handler, HandlerError, Practice, Setup, Stop};
 
-/// Before it crashes, a worker waits up to this long for jobs, so that it crashes while holding leases.
+/// Before it crashes, a worker waits up to this long for a job, so that it crashes while holding leases.
 const LAST_JOBS_WITHIN: Duration = Duration::from_secs(3);
+/// How long the server may take to notice that a worker has crashed.
+const GONE_WITHIN: Duration = Duration::from_secs(5);
 /// How long to wait for a new publisher to publish. It has to connect first, which is slow on a busy machine.
 const PUBLISHES_WITHIN: Duration = Duration::from_secs(15);
 /// Messages to add per round while waiting for the crashing publisher to claim some.
@@ -38,6 +40,8 @@ pub(super) struct WorkerConfig {
     pub options: DemoOptions,
     /// The runtime that workers are spawned on, regardless of the caller's runtime.
     pub runtime: Handle,
+    /// Backend pid of the LISTEN session of [`SECOND`].
+    pub second_listener: Arc<AtomicI32>,
 }
 
 impl WorkerConfig {
@@ -54,11 +58,29 @@ impl WorkerConfig {
     /// A sink that only reports a lost LISTEN session, as a note. Other events would seem to be the embedded worker's.
     fn worker_sink(&self, name: &str) -> Arc<dyn Sink> {
         let (name, config) = (name.to_owned(), self.clone());
-        Arc::new(move |event: Event| {
-            if let Event::Listen(Listen::Down { loss, .. }) = event {
-                config.warn(format!("{name} lost its LISTEN session: {loss}"));
+        Arc::new(move |event: Event| match event {
+            Event::Listen(Listen::Down { loss, .. }) => {
+                config.warn(format!("{name} {LOST_LISTEN}: {loss}"))
             }
+            Event::Listen(Listen::Up { pid, .. }) if name == SECOND => {
+                config.second_listener.store(pid, Ordering::Relaxed);
+            }
+            _ => {}
         })
+    }
+
+    /// Asks the tables what a crashed worker holds. Its handler doesn't know of claims and results on their way.
+    async fn leases_left_by(&self, name: &str) -> Option<Leased> {
+        let read = async {
+            let session = Session::connect(&self.conninfo, Purpose::Command).await.ok()?;
+            loop {
+                if let Some(leased) = queue::leases_left_by(&session, name).await.ok()? {
+                    return Some(leased);
+                }
+                sleep(Duration::from_millis(20)).await;
+            }
+        };
+        timeout(GONE_WITHIN, read).await.ok()?
     }
 
     fn warn(&self, text: String) {
@@ -71,17 +93,31 @@ impl WorkerConfig {
 #[derive(Clone, Debug)]
 pub(super) struct Crash {
     pub name: String,
-    pub jobs: usize,
+    /// `None` if the server couldn't say.
+    pub held: Option<Leased>,
 }
 
 impl Crash {
     pub(super) fn describe(&self) -> String {
-        format!("{} crashed while running {}", self.name, counted(self.jobs as u64, "job"))
+        let running = match self.held {
+            None => return format!("{} crashed", self.name),
+            Some(Leased { jobs: 0, messages: 0 }) => {
+                return format!("{} crashed while it was idle", self.name);
+            }
+            Some(Leased { jobs, messages: 0 }) => counted(jobs, "job"),
+            Some(Leased { jobs: 0, messages }) => counted(messages, "message"),
+            Some(Leased { jobs, messages }) => {
+                format!("{} and {}", counted(jobs, "job"), counted(messages, "message"))
+            }
+        };
+        format!("{} crashed while running {running}", self.name)
     }
 }
 
 /// Name of the only worker that can be stopped individually.
 pub(super) const FIRST: &str = "steady-1";
+/// Name of the worker whose LISTEN session can be frozen.
+pub(super) const SECOND: &str = "steady-2";
 
 /// The running workers. Dropping this crashes them all: no job is finished or given back.
 pub(super) struct Workers {
@@ -97,7 +133,7 @@ impl Workers {
     pub(super) fn start(config: &WorkerConfig, crashes: bool) -> Self {
         let (stop, stopped) = Stop::new();
         let mut tasks = JoinSet::new();
-        for (name, pace) in [("steady-2", 100), ("slow-1", 400)] {
+        for (name, pace) in [(SECOND, 100), ("slow-1", 400)] {
             let run = keep_running(config.clone(), name, pace, Duration::ZERO, stopped.clone());
             tasks.spawn_on(async { _ = run.await }, &config.runtime);
         }
@@ -180,7 +216,6 @@ async fn keep_crashing(
         let handler = Arc::<CrashHandler>::default();
         let mut setup = config.setup(&name);
         setup.settings.lease = config.options.doomed_lease;
-        let wanted = setup.settings.concurrency;
         // Run the worker in its own task: aborting the task simulates kill -9.
         let mut task = JoinSet::new();
         task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped.clone()));
@@ -203,9 +238,9 @@ async fn keep_crashing(
                 continue;
             }
         }
-        let jobs = handler.collect_jobs(wanted).await;
+        handler.catch_a_job().await;
         task.shutdown().await;
-        let crash = Crash { name, jobs };
+        let crash = Crash { held: config.leases_left_by(&name).await, name };
         match request {
             // whoever asked for the crash reports it
             Some(reply) => drop(reply.send(crash)),
@@ -219,23 +254,22 @@ async fn keep_crashing(
 }
 
 /// Runs an outbox worker that crashes after publishing messages, but before marking any as SENT. Keeps adding messages
-/// until this worker gets some, because other workers may claim them first.
+/// until this worker gets some, because other workers may claim them first. Returns how many it published.
 pub(super) async fn crash_publisher(
     config: &WorkerConfig,
-    number: u64,
+    name: &str,
     producer: &Producer,
-) -> Result<Crash, DemoError> {
-    let name = format!("publisher-{number}");
+) -> Result<usize, DemoError> {
     let handler = Arc::<CrashHandler>::default();
     handler.is_crashing.store(true, Ordering::Relaxed);
     let published = || handler.finished.load(Ordering::Relaxed);
-    let mut setup = config.setup(&name);
+    let mut setup = config.setup(name);
     setup.profiles = config.profiles[1..].to_vec();
     setup.settings.lease = config.options.doomed_lease;
     setup.settings.eager = true;
     let (_stop, stopped) = Stop::new();
     let mut task = JoinSet::new();
-    task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped));
+    task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(name), stopped));
     let end = Instant::now() + PUBLISHES_WITHIN;
     while published() == 0 && Instant::now() < end {
         producer.add_messages(MESSAGES).await?;
@@ -248,37 +282,35 @@ pub(super) async fn crash_publisher(
     }
     let jobs = published();
     task.shutdown().await;
-    if jobs == 0 { Err(DemoError::NoWorker) } else { Ok(Crash { name, jobs }) }
+    if jobs == 0 { Err(DemoError::NoWorker) } else { Ok(jobs) }
 }
 
 /// Simulates work. Once `is_crashing` is set, `handle` does the work but never returns.
 #[derive(Debug, Default)]
 struct CrashHandler {
     is_crashing: AtomicBool,
-    /// Each running job holds a clone, so the reference count shows how many jobs are running.
+    /// Each running job holds a clone, so the reference count shows whether one runs. Messages don't.
     running: Arc<()>,
     /// Jobs whose work is done, but not recorded in the queue.
     finished: AtomicUsize,
 }
 
 impl CrashHandler {
-    /// Keeps jobs from finishing, and waits briefly for `wanted` jobs to be running. Returns how many are running.
-    async fn collect_jobs(&self, wanted: usize) -> usize {
-        self.is_crashing.store(true, Ordering::Relaxed);
-        let running = || Arc::strong_count(&self.running) - 1;
-        let full = async {
-            while running() < wanted {
-                sleep(Duration::from_millis(20)).await;
+    /// Waits briefly for a job to be running, and keeps it from finishing.
+    async fn catch_a_job(&self) {
+        let runs = async {
+            while Arc::strong_count(&self.running) == 1 {
+                sleep(Duration::from_millis(5)).await;
             }
         };
-        let _ = timeout(LAST_JOBS_WITHIN, full).await;
-        running()
+        let _ = timeout(LAST_JOBS_WITHIN, runs).await;
+        self.is_crashing.store(true, Ordering::Relaxed);
     }
 }
 
 impl Handler for Arc<CrashHandler> {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
-        let _running = self.running.clone();
+        let _running = (!is_topic(&job.job_type)).then(|| self.running.clone());
         let outcome = Practice::Simulate { pace: 100 }.handle(job).await;
         if self.is_crashing.load(Ordering::Relaxed) {
             self.finished.fetch_add(1, Ordering::Relaxed);

@@ -3,8 +3,8 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::Fault;
 use super::text_enum::text_enum;
+use super::{Fault, Injection, InjectionStage};
 
 text_enum! {
     name:
@@ -69,6 +69,10 @@ pub struct Guide {
     /// Beginning and end of the lesson, by the server's clock.
     pub since: Option<DateTime<Utc>>,
     pub until: Option<DateTime<Utc>>,
+    /// `None` for a lesson, and for a fault in an old recording.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub injection: Option<Injection>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -79,19 +83,24 @@ pub struct Expected {
 }
 
 impl Guide {
-    /// Builds the guide for a fault. The expected steps are ticked off as the dashboard's headline changes.
+    /// Builds the guide for a fault. The dashboard ticks off the expected steps as it sees them happen.
     pub fn of_fault(fault: Fault, what_happened: String) -> Self {
-        let title = fault.title().to_owned();
-        if !fault.is_trouble() {
-            let advice = format!("{what_happened}. Expect: {}", fault.expect());
-            return Self { title, advice, ..Self::default() };
-        }
-        let texts = [fault.expect(), "all is well again"];
-        let expected = texts.map(|text| Expected { text: text.to_owned(), outcome: None }).into();
-        Self { title, expected, advice: what_happened, ..Self::default() }
+        Self::of_injection(Injection::new(fault, InjectionStage::Done), what_happened)
     }
 
-    /// Ticks off a fault's next step at `seconds`, if it has happened. `is_well`: the headline reports no trouble.
+    pub(crate) fn of_injection(injection: Injection, what_happened: String) -> Self {
+        let checks = injection.checks().into_iter();
+        Self {
+            title: injection.fault.title().to_owned(),
+            expected: checks.map(|check| Expected { text: check.text, outcome: None }).collect(),
+            advice: what_happened,
+            injection: Some(injection),
+            ..Self::default()
+        }
+    }
+
+    /// Ticks off the next step of a fault in an old recording, which has two: trouble, and its end. `is_well`: the
+    /// headline reports no trouble.
     pub fn follow_fault(&mut self, is_well: bool, seconds: f64) {
         let wanted = [false, true];
         let next = self.expected.iter_mut().zip(wanted).find(|(e, _)| e.outcome.is_none());

@@ -5,6 +5,7 @@
 
 mod activity;
 mod backlog;
+mod checklist;
 mod clients;
 mod connection_state;
 mod doctor;
@@ -32,6 +33,7 @@ pub use activity::*;
 #[doc(hidden)]
 pub use backlog::*;
 #[doc(hidden)]
+pub use checklist::*;
 pub use clients::*;
 #[doc(hidden)]
 pub use connection_state::*;

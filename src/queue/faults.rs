@@ -168,6 +168,34 @@ pub async fn count_leased_by(session: &Session, holder: &str) -> Result<i64, Err
     session.query_one(sql, &[(&holder, Type::TEXT)]).await?.field(0)
 }
 
+/// What a worker has leased.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Leased {
+    pub jobs: u64,
+    pub messages: u64,
+}
+
+/// The leases of a crashed worker. `None` while its session is left, which may still commit a claim or a result.
+pub(crate) async fn leases_left_by(session: &Session, holder: &str) -> Result<Option<Leased>, Error> {
+    let args: [Param<'_>; 1] = [(&holder, Type::TEXT)];
+    let connected =
+        "select exists (select from pg_stat_activity where application_name like '%/work ' || $1)";
+    if session.query_one(connected, &args).await?.field(0)? {
+        return Ok(None);
+    }
+    let sql = "select (select count(*) from pgwake.jobs where locked_by = $1),
+                      (select count(*) from pgwake.outbox where locked_by = $1)";
+    let row = session.query_one(sql, &args).await?;
+    let number = |i| row.field::<i64>(i).map(i64::unsigned_abs);
+    Ok(Some(Leased { jobs: number(0)?, messages: number(1)? }))
+}
+
+/// How many of these sessions still exist.
+pub(crate) async fn count_sessions(session: &Session, pids: &[i32]) -> Result<i64, Error> {
+    let sql = "select count(*) from pg_stat_activity where pid = any ($1)";
+    session.query_one(sql, &[(&pids, Type::INT4_ARRAY)]).await?.field(0)
+}
+
 /// Advisory lock for the gate. An arbitrary constant.
 const GATE: i64 = 0x7067_6761_7465;
 

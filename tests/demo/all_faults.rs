@@ -1,9 +1,10 @@
-//! Demo faults that break the LISTEN session, a worker, a job or the server. Each must do what it says, and the demo
-//! must recover.
+//! Demo faults that break the LISTEN session, a worker, a job or the server. Each must do what it says, the demo
+//! must recover, and the dashboard must tick off its checklist.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use crate::dashboard::Dashboard;
 use crate::light::{self, Running};
 use crate::support::{DEADLINE, connect, wait_until};
 use pgwake::demo::DemoOptions;
@@ -14,6 +15,7 @@ use tokio_postgres::Client;
 const FROZEN_FOR: Duration = Duration::from_secs(15);
 
 struct Broken {
+    screen: Dashboard,
     demo: Running,
     text: String,
     notes: Arc<Mutex<Vec<String>>>,
@@ -40,9 +42,9 @@ impl Broken {
             sink: Some(sink),
             ..light::options()
         };
-        let demo = Running::start(options).await;
+        let (demo, screen) = Dashboard::with_demo(options).await;
         let text = demo.server(|s| s.conninfo("demo")).unwrap();
-        let this = Self { demo, text, notes };
+        let this = Self { screen, demo, text, notes };
         this.flows().await;
         this
     }
@@ -108,6 +110,7 @@ async fn a_frozen_listener_is_detected_by_its_heartbeat_and_replaced() {
         &format!("select (not exists (select from pg_stat_activity where pid = {pid}))::int"),
     )
     .await;
+    demo.screen.ticks_all(Fault::FreezeListener).await;
     demo.flows().await;
 }
 
@@ -122,6 +125,7 @@ async fn jobs_committed_while_no_worker_ran_are_found_by_the_startup_scan() {
     demo.until("all are done", &format!("select (count(*) = 100)::int {missed} and status = 'done'")).await;
     let found = "select (sum(found_startup) >= 100)::int from pgwake.workers where ledger = 'jobs'";
     demo.until("by the startup scans", found).await;
+    demo.screen.ticks_all(Fault::ListenerDown).await;
     demo.inject(Fault::PauseProducers).await;
     demo.flows().await;
 }
@@ -138,18 +142,17 @@ async fn a_listener_in_a_transaction_blocks_the_notification_queue_until_ended()
     assert!(number(&client, millionths).await > 3000, "it is held");
     demo.flows().await;
     assert!(number(&client, millionths).await > 3000, "it does not shrink by itself");
+    demo.screen.ticks_only(Fault::HoldQueue, 2).await;
     assert!(demo.inject(Fault::HoldQueue).await.contains("ended the blocking session"));
     demo.until("it shrinks", "select (pg_notification_queue_usage() < 0.001)::int").await;
+    demo.screen.ticks_all(Fault::HoldQueue).await;
     // If someone else terminates the session, the next injection starts the fault again instead of ending it.
     demo.inject(Fault::HoldQueue).await;
     let end = "select pg_terminate_backend(pid) from pg_stat_activity where state = 'idle in transaction'
                and application_name like '%/listen'";
     client.batch_execute(end).await.unwrap();
     demo.until("it is gone", &format!("select (({holders}) = 0)::int")).await;
-    wait_until("it is known to be gone", DEADLINE, async || {
-        demo.inject(Fault::HoldQueue).await.contains("pile up").then_some(())
-    })
-    .await;
+    assert!(demo.inject(Fault::HoldQueue).await.contains("pile up"));
 }
 
 #[tokio::test]
@@ -168,6 +171,7 @@ async fn a_worker_that_is_asked_to_stop_leaves_nothing_leased_and_comes_back() {
         and extract(epoch from started_at) * 1000 > {before} + 500"
     );
     demo.until("it comes back", &again).await;
+    demo.screen.ticks_all(Fault::StopWorker).await;
     demo.flows().await;
 }
 
@@ -191,6 +195,7 @@ async fn messages_leased_by_a_crashed_publisher_are_sent_again() {
         (n == ids.len() as i64).then_some(())
     })
     .await;
+    demo.screen.ticks_all(Fault::CrashPublisher).await;
 }
 
 #[tokio::test]
@@ -209,6 +214,7 @@ async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
         (number(&client, &failed).await > 0).then_some(())
     })
     .await;
+    demo.screen.ticks_all(Fault::Poison).await;
     demo.flows().await;
 }
 
@@ -230,6 +236,7 @@ async fn workers_recover_from_a_server_restart_and_a_server_crash() {
              and name in ('steady-1', 'steady-2', 'slow-1') and reconnects > 0 and seen_at > now() - interval '10 s'",
         )
         .await;
+        demo.screen.ticks_all(fault).await;
     }
     demo.demo.shutdown().await;
 }
@@ -242,9 +249,11 @@ async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
     assert!(said.contains(says), "{said}");
     let client = broken.client().await;
     wait_until("it holds", DEADLINE, async || (number(&client, holds).await > 0).then_some(())).await;
+    broken.screen.ticks_only(fault, 2).await;
     let again = broken.demo.inject(fault).await.unwrap();
     assert_ne!(again, said);
     wait_until("it is over", DEADLINE, async || (number(&client, holds).await == 0).then_some(())).await;
+    broken.screen.ticks_all(fault).await;
     broken.flows().await;
 }
 
@@ -273,9 +282,11 @@ async fn producers_resume_when_the_session_that_locked_the_jobs_is_terminated() 
     let broken = Broken::start().await;
     let said = broken.demo.inject(Fault::LockRows).await.unwrap();
     assert_eq!(broken.demo.rate(), 0.0);
+    broken.screen.ticks_only(Fault::LockRows, 2).await;
     let pid = said.split_whitespace().nth(1).unwrap();
     number(&broken.client().await, &format!("select pg_terminate_backend({pid})::int::int8")).await;
     wait_until("producers", DEADLINE, async || (broken.demo.rate() > 0.0).then_some(())).await;
+    broken.screen.until(Fault::LockRows, 3).await;
     broken.flows().await;
 }
 

@@ -5,6 +5,7 @@ use std::fs;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use crate::dashboard::Dashboard;
 use crate::light::{self, Running};
 use crate::support::{DEADLINE, connect, copied, reaper_pid, wait_until};
 use pgwake::demo::{Demo, DemoOptions, Options, Server};
@@ -29,6 +30,12 @@ async fn start_with(options: DemoOptions) -> (Running, Client) {
     let demo = Running::start(options).await;
     let client = connect(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
     (demo, client)
+}
+
+async fn start_on_screen(options: DemoOptions) -> (Running, Client, Dashboard) {
+    let (demo, screen) = Dashboard::with_demo(options).await;
+    let client = connect(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
+    (demo, client, screen)
 }
 
 async fn number(client: &Client, sql: &str) -> i64 {
@@ -78,17 +85,17 @@ async fn killed_listeners_come_back_as_new_sessions_and_say_what_happened() {
             told.lock().unwrap().push(note.text);
         }
     });
-    let (demo, client) = start_with(DemoOptions { sink: Some(sink), ..options() }).await;
-    let four = async || {
+    let (demo, client, screen) = start_on_screen(DemoOptions { sink: Some(sink), ..options() }).await;
+    let five = async || {
         let pids = listen_pids(&client).await;
-        (pids.len() == 4).then_some(pids)
+        (pids.len() == 5).then_some(pids)
     };
-    let before = wait_until("four workers listen", DEADLINE, four).await;
+    let before = wait_until("four workers and the dashboard listen", DEADLINE, five).await;
     let said = demo.inject(Fault::KillListener).await.unwrap();
-    assert_eq!(said, "4 listen sessions were terminated");
-    wait_until("four other sessions listen", DEADLINE, async || {
+    assert_eq!(said, "5 listen sessions were terminated");
+    wait_until("five other sessions listen", DEADLINE, async || {
         let now = listen_pids(&client).await;
-        (now.len() == 4 && now.is_disjoint(&before)).then_some(())
+        (now.len() == 5 && now.is_disjoint(&before)).then_some(())
     })
     .await;
     until_at_least(
@@ -98,16 +105,16 @@ async fn killed_listeners_come_back_as_new_sessions_and_say_what_happened() {
         "select count(*) from pgwake.workers where ledger = 'jobs' and reconnects = 1",
     )
     .await;
+    screen.ticks_all(Fault::KillListener).await;
     let notes = notes.lock().unwrap();
     assert!(notes.iter().any(|n| n.starts_with("steady-1 lost its LISTEN session: 57P01")), "{notes:?}");
 }
 
 #[tokio::test]
 async fn the_leases_of_a_crashed_worker_expire_and_its_jobs_are_done_by_others() {
-    let (demo, client) = start().await;
+    let (demo, client, screen) = start_on_screen(options()).await;
     until_at_least(&client, 5, "jobs flow", "select count(*) from pgwake.jobs where status = 'done'").await;
     let said = demo.crash_worker(&client).await;
-    assert!(said.starts_with("doomed-1 crashed while running "), "{said}");
     let orphans: Vec<i64> = client
         .query("select id from pgwake.jobs where locked_by = 'doomed-1'", &[])
         .await
@@ -116,6 +123,7 @@ async fn the_leases_of_a_crashed_worker_expire_and_its_jobs_are_done_by_others()
         .map(|r| r.get(0))
         .collect();
     assert!(!orphans.is_empty(), "it died holding leases");
+    assert!(said.starts_with(&format!("doomed-1 crashed while running {} job", orphans.len())), "{said}");
     let dead = "select count(*) from pg_stat_activity where application_name like '%doomed-1'";
     wait_until("its session closes", DEADLINE, async || (number(&client, dead).await == 0).then_some(()))
         .await;
@@ -133,25 +141,39 @@ async fn the_leases_of_a_crashed_worker_expire_and_its_jobs_are_done_by_others()
     .await;
     let next = "select count(*) from pgwake.workers where name = 'doomed-2'";
     until_at_least(&client, 1, "another doomed worker comes", next).await;
+    screen.ticks_all(Fault::CrashWorker).await;
+}
+
+#[tokio::test]
+async fn a_crash_reports_the_jobs_that_the_worker_held_even_if_there_were_none() {
+    let (demo, _) = start_with(DemoOptions { rate: 0.0, ..options() }).await;
+    assert_eq!(demo.inject(Fault::CrashWorker).await.unwrap(), "doomed-1 crashed while it was idle");
 }
 
 #[tokio::test]
 async fn with_all_workers_dead_leases_stay_and_no_job_is_done_until_a_restart() {
-    let (demo, client) = start().await;
+    let (demo, client, screen) = start_on_screen(options()).await;
     until_at_least(&client, 20, "jobs flow", "select count(*) from pgwake.jobs where status = 'done'")
         .await;
     assert!(demo.inject(Fault::KillWorkers).await.unwrap().starts_with("all workers crashed"));
     let sessions = "select count(*) from pg_stat_activity where application_name ~ '/(listen|work)'";
-    let gone = async || (number(&client, sessions).await == 0).then_some(());
-    wait_until("their sessions close", DEADLINE, gone).await;
+    let gone = async || (number(&client, sessions).await == 1).then_some(());
+    wait_until("only the dashboard listens", DEADLINE, gone).await;
     let state = "select count(*) filter (where status = 'done') * 1000 + count(*) filter (where status = 'running') \
                  from pgwake.jobs";
     let before = number(&client, state).await;
     let arrived = number(&client, "select count(*) from pgwake.jobs").await;
     until_at_least(&client, arrived + 20, "producers go on", "select count(*) from pgwake.jobs").await;
     assert_eq!(number(&client, state).await, before, "no end, no new lease, nothing given back");
+    screen.ticks_only(Fault::KillWorkers, 2).await;
     assert!(demo.inject(Fault::CrashWorker).await.is_err(), "nobody is left to crash");
     assert!(demo.inject(Fault::KillWorkers).await.unwrap().contains("started again"));
+    // The workers' leases last half a minute, and all is well only after that.
+    client
+        .batch_execute("update pgwake.jobs set locked_until = now() where status = 'running'")
+        .await
+        .unwrap();
+    screen.ticks_all(Fault::KillWorkers).await;
     let done = "select count(*) from pgwake.jobs where status = 'done'";
     until_at_least(&client, before / 1000 + 20, "jobs flow again", done).await;
     demo.shutdown().await;
@@ -159,23 +181,26 @@ async fn with_all_workers_dead_leases_stay_and_no_job_is_done_until_a_restart() 
 
 #[tokio::test]
 async fn while_wakeups_are_muted_jobs_are_found_by_the_fallback_scan() {
-    let (demo, client) = start().await;
+    let (demo, client, screen) = start_on_screen(options()).await;
     assert!(demo.inject(Fault::MuteWakeups).await.unwrap().contains("muted"));
     let last = number(&client, "select coalesce(max(id), 0) from pgwake.jobs").await;
     let muted = format!("select count(*) from pgwake.jobs where id > {last} + 20 and status = 'done'");
     until_at_least(&client, 20, "muted jobs are done", &muted).await;
     let found = "select sum(found_fallback - found_timed) from pgwake.workers where ledger = 'jobs'";
     until_at_least(&client, 1, "the workers know why", found).await;
+    screen.ticks_only(Fault::MuteWakeups, 3).await;
     assert!(demo.inject(Fault::MuteWakeups).await.unwrap().contains("sent again"));
+    screen.ticks_all(Fault::MuteWakeups).await;
 }
 
 #[tokio::test]
 async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
-    let (demo, client) = start().await;
+    let (demo, client, screen) = start_on_screen(options()).await;
     demo.inject(Fault::PauseProducers).await.unwrap();
     let open = "select count(*) from pgwake.jobs where status in ('ready', 'running')";
     wait_until("the queue drains", DEADLINE, async || (number(&client, open).await == 0).then_some(()))
         .await;
+    screen.ticks_only(Fault::PauseProducers, 2).await;
     let heard: Arc<Mutex<Vec<Event>>> = Arc::default();
     let ear = heard.clone();
     let sink = Arc::new(move |event: Event| ear.lock().unwrap().push(event));
@@ -194,6 +219,9 @@ async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
     let wakes: u64 =
         heard.lock().unwrap().iter().map(|e| if let Event::Wake(wake) = e { wake.count } else { 0 }).sum();
     assert_eq!(wakes, 1, "one notification for a thousand jobs");
+    screen.ticks_all(Fault::Burst).await;
+    demo.inject(Fault::PauseProducers).await.unwrap();
+    assert_eq!(screen.until(Fault::PauseProducers, 1).await.len(), 1, "only its end is left to see");
 }
 
 fn lives(pid: u32) -> bool {

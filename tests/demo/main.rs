@@ -12,6 +12,7 @@ mod support;
 // Tests run in the order of their names, and the longest one should start early.
 mod all_faults;
 mod causes;
+mod dashboard;
 mod demo;
 mod drill;
 mod drill_twins;

@@ -640,9 +640,10 @@ fn a_lesson_opens_its_screen_and_its_box_stays_until_it_is_closed() {
 }
 
 #[test]
-fn the_box_of_a_fault_says_when_it_was_noticed_and_when_it_was_fixed() {
+fn in_an_old_recording_the_box_of_a_fault_says_when_it_was_noticed_and_when_it_was_fixed() {
     let mut app = calm();
-    let guide = Guide::of_fault(Fault::LockRows, "pid 7 keeps 200 waiting jobs locked".into());
+    let expected = ["trouble", "well"].map(|text| Expected { text: text.into(), outcome: None }).into();
+    let guide = Guide { title: "lock every due job".into(), expected, ..Guide::default() };
     let mut now = END as f64;
     send(&mut app, now, Event::Guide(guide));
     let outcomes = |app: &App| -> Vec<_> {

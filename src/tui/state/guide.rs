@@ -1,19 +1,43 @@
 //! The state of the demo's guide: the checklist of a lesson or a fault.
 
+use super::checklist::Checklist;
 use super::{App, Screen, notice};
 use crate::diagnosis::Level;
-use crate::model::{Guide, Intent, Now};
+use crate::model::{Event, Guide, Injection, InjectionStage, Intent, Now};
 
+/// Lets the checklist of a fault see an event.
+pub(super) fn note_evidence(app: &mut App, event: &Event, now: Now) {
+    if let Some(checklist) = &mut app.checklist {
+        checklist.note(event, &app.world);
+        // No sample arrives while the server is down.
+        if matches!(event, Event::Link(_) | Event::Listen(_)) {
+            follow_fault(app, now);
+        }
+    }
+}
+
+/// Ticks off what has come true.
 pub(super) fn follow_fault(app: &mut App, now: Now) {
-    let is_well = app.diagnosis(now).level == Level::Ok;
-    if let Some((guide, since)) = &mut app.world.guide {
-        guide.follow_fault(is_well, now.mono.saturating_sub(*since).as_secs_f64());
+    let Some((guide, since)) = app.world.guide.as_ref().filter(|(guide, _)| !guide.is_over()) else {
+        return;
+    };
+    let (lasted, has_checklist) = (now.mono.saturating_sub(*since), guide.injection.is_some());
+    if let Some(checklist) = app.checklist.as_mut().filter(|_| has_checklist) {
+        checklist.follow(&app.world, &app.setup, now, lasted);
+        app.world.guide.iter_mut().for_each(|(guide, _)| guide.expected = checklist.expected());
+    } else {
+        let is_well = app.diagnosis(now).level == Level::Ok;
+        app.world.guide.iter_mut().for_each(|(guide, _)| guide.follow_fault(is_well, lasted.as_secs_f64()));
     }
 }
 
 pub(super) fn on_guide(app: &mut App, guide: Guide, now: Now) {
+    if let Some(injection) = guide.injection.clone() {
+        return on_injection(app, guide, injection, now);
+    }
+    app.checklist = None;
     match &mut app.world.guide {
-        // choosing an active fault again turns it off, so only the advice changes
+        // in an old recording, an active fault was chosen again
         Some((old, _)) if old.lesson.is_none() && old.title == guide.title && !old.is_over() => {
             old.advice = guide.advice
         }
@@ -27,6 +51,23 @@ pub(super) fn on_guide(app: &mut App, guide: Guide, now: Now) {
     }
 }
 
+fn on_injection(app: &mut App, mut guide: Guide, injection: Injection, now: Now) {
+    let earlier = app.checklist.take().filter(|checklist| checklist.goes_on_with(&injection));
+    let since = app.world.guide.take().map(|(_, since)| since);
+    if injection.stage == InjectionStage::Failed {
+        return;
+    }
+    let (checklist, since) = match earlier.zip(since) {
+        Some((mut checklist, since)) => {
+            checklist.advance(injection, now);
+            (checklist, since)
+        }
+        None => (Checklist::new(injection, &app.world, now), now.mono),
+    };
+    guide.expected = checklist.expected();
+    (app.world.guide, app.checklist) = (Some((guide, since)), Some(checklist));
+}
+
 /// Closes the panel that explains a lesson or fault. Closing a lesson resumes the producers.
 pub(super) fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
     let (guide, _) = app.world.guide.as_ref()?;
@@ -34,6 +75,7 @@ pub(super) fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
         notice(app, "the lesson is still running", now);
         return None;
     }
+    app.checklist = None;
     let (guide, _) = app.world.guide.take()?;
     guide.lesson.map(|_| Intent::Lesson(None))
 }

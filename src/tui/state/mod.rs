@@ -9,6 +9,7 @@
 
 mod actions;
 mod alert_list;
+mod checklist;
 pub mod command_palette;
 mod culprit;
 mod details;
@@ -143,6 +144,8 @@ pub struct App {
     playing: Option<Playing>,
     /// Sampling interval chosen by key, milliseconds.
     pace: Option<u64>,
+    /// Demo only: the evidence for the fault whose guide is open.
+    checklist: Option<checklist::Checklist>,
     pub theme: usize,
     /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,

@@ -4,7 +4,7 @@ use super::actions::{change_interval, copy_selected};
 use super::command_palette::Palette;
 use super::dialog::Dialog;
 use super::embedded_worker::{on_handler, toggle_worker};
-use super::guide::{close_guide, follow_fault, on_guide};
+use super::guide::{close_guide, follow_fault, note_evidence, on_guide};
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lists::{List, arrange};
@@ -97,6 +97,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
     // no need to check for missing samples when a sample has just arrived
     let mut intents = if is_sample { Vec::new() } else { on_silence(app, now) };
     app.journal.keep(&event, now);
+    note_evidence(app, &event, now);
     let world = &mut app.world;
     world.log.record(&event, now);
     match event {
@@ -186,6 +187,7 @@ impl App {
     pub(super) fn replace_data(&mut self, other: App) {
         let shown = self.queue().map(|queue| queue.name.clone());
         self.world = other.world;
+        self.checklist = other.checklist;
         self.notice = other.notice;
         self.frozen = None;
         match self.world.queues.iter().position(|queue| Some(&queue.name) == shown.as_ref()) {

@@ -20,15 +20,25 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     push_wrapped(ui, &mut rows, &guide.advice, Role::Dim, cells);
     let key = |action| ui.app.keys().key_text(action);
     let (again, menu) = (key(Action::LessonAgain), key(Action::Lessons));
-    let close = if guide.lesson.is_some() { "close and resume the producers" } else { "close" };
+    let close = if guide.lesson.is_some() { "resume the producers" } else { "close" };
     let keys = [(again.as_str(), "run it again"), (menu.as_str(), "other lessons"), ("Esc", close)];
-    rows.push(key_hints(ui, if guide.lesson.is_some() { &keys[..] } else { &keys[2..] }));
+    let mut hints = key_hints(ui, if guide.lesson.is_some() { &keys[..] } else { &keys[2..] });
+    hints.insert(0, ui.piece(" ", Role::Dim));
+    if let Some((last, _)) = hints.last_mut() {
+        *last = format!("{} ", last.trim_end());
+    }
     let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height / 2);
     let (rest, own) = (area.height - height, Rect { y: area.bottom() - height, height, ..area });
     paint::clear(buf, own);
     let title = [ui.piece(title(guide), Role::Title)];
     let inner = paint::draw_padded_panel(ui, buf, own, &title, Role::Focus);
     paint::draw_lines(buf, inner, &rows);
+    let room = own.width.saturating_sub(2);
+    let cells = u16::try_from(paint::pieces_width(&hints)).unwrap_or(u16::MAX).min(room);
+    let edge = Rect::new(own.x + 1, own.bottom().saturating_sub(1), cells, 1);
+    // plain text must not take the colour of the frame
+    paint::clear(buf, edge);
+    paint::draw_line(buf, edge.x, edge.y, edge.width, &hints);
     Rect { height: rest, ..area }
 }
 
@@ -42,7 +52,7 @@ fn push_expected(ui: Ui<'_>, rows: &mut Rows, expected: &Expected, cells: usize)
     let (mark, role, after) = match expected.outcome {
         None => ("○", Role::Dim, String::new()),
         Some((true, seconds)) => ("✔", Role::Ok, format!("  after {seconds:.1} s")),
-        Some((false, seconds)) => ("✖", Role::Critical, format!("  not within {seconds:.0} s")),
+        Some((false, seconds)) => ("✖", Role::Critical, format!("  not seen in {seconds:.0} s")),
     };
     let text = paint::shorten(&expected.text, cells.saturating_sub(2 + after.len()));
     rows.push(vec![
