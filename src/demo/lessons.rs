@@ -98,8 +98,9 @@ impl Demo {
         self.controls.set_paused(true);
         drop(self.stop_workers().await);
         // Only the lesson's own jobs should be due.
-        queue::postpone_jobs(&self.session(Purpose::Command).await?, false).await?;
         let session = self.session(Purpose::Command).await?;
+        queue::release_all_jobs(&session).await?;
+        queue::postpone_jobs(&session, false).await?;
         queue::watch_workers(&session).await?;
         let (reader, acted) = (StepReader::default(), (Instant::now(), Utc::now()));
         let mut stage = Stage { demo: self, session, reader, steps: Vec::new(), guide, acted };

@@ -133,6 +133,14 @@ pub async fn begin_with_job(session: &Session, payload: &str, overdue: Duration)
     session.batch(&sql, DEADLINE).await
 }
 
+/// Ends the leases that crashed workers have left. No worker may be running.
+pub(crate) async fn release_all_jobs(session: &Session) -> Result<(), Error> {
+    let sql =
+        "update pgwake.jobs set status = 'ready', locked_by = null, locked_until = null, lease_token = null
+               where status = 'running'";
+    session.query(sql, &[]).await.map(drop)
+}
+
 /// Postpones all unfinished jobs by a day. `back` undoes this.
 pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
     let (sign, is_there) = if back { ("-", ">") } else { ("+", "<") };

@@ -221,7 +221,7 @@ impl<'a> Lanes<'a> {
         Lane { name: "wake-ups".to_owned(), rows: vec![marks(&heard, '↓')], total }
     }
 
-    /// A worker's bars are as high as the number of jobs that it runs.
+    /// A worker's bars are as high as the number of jobs that it holds.
     fn worker(&self, ui: Ui<'_>, queue: &QueueState, worker: &WorkerLine, tall: u16) -> Lane {
         let (name, edges) = (worker.name.clone(), &self.window.edges);
         let Some(row) = &worker.row else {
@@ -239,7 +239,7 @@ impl<'a> Lanes<'a> {
         let running = queue.steps.running(&who, edges);
         let most = running.iter().copied().max().unwrap_or(0);
         // The highest bar leaves a gap to the timeline above.
-        let full = u64::from(tall) * 8 - if tall > 1 { 4 } else { 2 };
+        let full = if tall > 1 { u64::from(tall - 1) * 8 } else { 6 };
         let symbol = |level: u16, cell: Cell, jobs: u64| match (cell, legend_entry(cell)) {
             (Cell::Working, _) => (bar((jobs.max(1) * full).div_ceil(most.max(3)), level), Role::Ok),
             (_, (symbol, role, _)) if level == 0 => (symbol, role),
@@ -331,7 +331,7 @@ fn legend_entry(cell: Cell) -> (char, Role, &'static str) {
         Cell::Woken => ('◉', Role::Accent, "woken by NOTIFY"),
         Cell::Debouncing => ('░', Role::Accent, "waits for more"),
         Cell::Timer => ('◷', Role::Warn, "by its timer"),
-        Cell::Working => ('▄', Role::Ok, "runs jobs"),
+        Cell::Working => ('▄', Role::Ok, "jobs held"),
         Cell::FoundNothing => ('○', Role::Text, "no job left"),
         Cell::Gone => ('✖', Role::Warn, "dead"),
     }

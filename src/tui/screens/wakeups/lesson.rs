@@ -43,13 +43,12 @@ pub(super) fn draw(
     shorten(&mut story, rows - usize::from(lane_rows), is_action);
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     let steps: Vec<_> = story.iter().map(|line| step(ui, line, None)).collect();
-    paint::draw_lines(buf, inner, &steps);
+    let lane_rows = lane_rows.min(inner.height);
+    let gap = u16::from(lane_rows > 0 && usize::from(lane_rows) + steps.len() < usize::from(inner.height));
+    let below = Rect { y: inner.y + lane_rows + gap, height: inner.height - lane_rows - gap, ..inner };
+    paint::draw_lines(buf, below, &steps);
     if lane_rows > 0 {
-        lanes.draw(
-            ui,
-            buf,
-            Rect { y: inner.bottom().saturating_sub(lane_rows), height: lane_rows, ..inner },
-        );
+        lanes.draw(ui, buf, Rect { height: lane_rows, ..inner });
         draw_legend(ui, buf, area);
     }
 }

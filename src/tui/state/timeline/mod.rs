@@ -159,7 +159,7 @@ impl Steps {
         })
     }
 
-    /// The most jobs that a worker ran at once in each column.
+    /// The most jobs that a worker held at once in each column.
     pub(crate) fn running(&self, who: &Who, edges: &[DateTime<Utc>]) -> Vec<u64> {
         let mut steps = self.lanes.get(who).into_iter().flatten().peekable();
         let mut held = 0;

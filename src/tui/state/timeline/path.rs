@@ -93,7 +93,10 @@ impl Steps {
             steps.extend(first_of(from - CLOCK_ERROR, heard_until, |step| matches!(step, Step::Heard(_))));
         }
         let scans = self.of(worker, from.max(run.woken.unwrap_or(claimed).at), claimed.at);
-        steps.extend(scans.rev().find(|m| matches!(m.step, Step::Looked(_))).map(|m| (worker, m)));
+        // A timer that goes off just after the wake-up isn't why the job was found.
+        let was_woken = claimed.at - from < TOGETHER && steps.iter().any(|(who, _)| *who == worker);
+        let scan = scans.rev().find(|m| matches!(m.step, Step::Looked(_))).filter(|_| !was_woken);
+        steps.extend(scan.map(|m| (worker, m)));
         steps.extend(
             first_of(claimed.at, gave_up_until, |step| *step == Step::FoundNothing)
                 .filter(|s| s.0 != worker),
