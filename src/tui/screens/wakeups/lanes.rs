@@ -165,22 +165,41 @@ impl<'a> Lanes<'a> {
         lanes.extend(self.workers.iter().skip(first).take(room).map(|w| self.worker(ui, queue, w, tall)));
         lanes.extend(self.window.is_live.then(|| self.waiting(ui, queue, waiting_rows(tall))));
         lanes.push(self.axis());
-        let mut lines = Vec::new();
-        for lane in &lanes {
-            for (at, row) in lane.rows.iter().enumerate() {
-                let is_last = at + 1 == lane.rows.len();
-                let name = fit_middle(if is_last { &lane.name } else { "" }, NAME);
-                let mut line = vec![ui.piece(name + " ", Role::Text)];
-                let run =
-                    |run: &[(char, Role)]| ui.piece(run.iter().map(|c| c.0).collect::<String>(), run[0].1);
-                line.extend(row.chunk_by(|a, b| a.1 == b.1).map(run));
-                if is_last && self.window.has_totals && self.window.is_live {
-                    line.push(ui.piece(format!("  {}", lane.total), Role::Dim));
+        let rows = lanes.iter().flat_map(|lane| {
+            lane.rows
+                .iter()
+                .enumerate()
+                .map(move |(at, row)| (row, (at + 1 == lane.rows.len()).then_some(lane)))
+        });
+        let left = area.x + NAME as u16 + 1;
+        for (y, (row, labelled)) in (area.y..area.bottom()).zip(rows) {
+            // Cell by cell, because measuring thousands of symbols as text would slow down the frame.
+            for (x, (symbol, role)) in (left..area.right()).zip(row).filter(|(_, cell)| cell.0 != ' ') {
+                if let Some(cell) = buf.cell_mut((x, y)) {
+                    cell.set_char(*symbol).set_style(ui.style(*role));
                 }
-                lines.push(line);
+            }
+            let Some(lane) = labelled else { continue };
+            paint::draw_text(
+                buf,
+                area.x,
+                y,
+                area.width,
+                &fit_middle(&lane.name, NAME),
+                ui.style(Role::Text),
+            );
+            if self.window.has_totals && self.window.is_live {
+                let cells = TOTALS as u16 - 2;
+                paint::draw_text(
+                    buf,
+                    area.right().saturating_sub(cells),
+                    y,
+                    cells,
+                    &lane.total,
+                    ui.style(Role::Dim),
+                );
             }
         }
-        paint::draw_lines(buf, area, &lines);
     }
 
     fn commits(&self, queue: &QueueState) -> Lane {
