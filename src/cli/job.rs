@@ -159,7 +159,7 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
         "waits_for": job.waits_for,
         "attempts": job.row.attempts,
         "max_attempts": job.row.max_attempts,
-        "worker": job.ran_by(),
+        "worker": job.ran_by().or(job.row.holder.as_ref()),
         "created": job.created,
         "due": job.run_at,
         "started": job.started,
