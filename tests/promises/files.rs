@@ -125,7 +125,10 @@ fn a_theme_keeps_its_colours() {
         assert_eq!(theme.fill(), colour(&old["background"]), "{commit}");
         for (name, looks) in old["roles"].as_object().unwrap() {
             let style = theme.style(serde_json::from_value::<Role>(json!(name)).unwrap());
-            let today = (style.fg, style.bg, style.add_modifier.contains(Modifier::BOLD));
+            // A role that sets only its background gets a text colour that's readable on it.
+            let is_completed = looks["fg"].is_null() && !looks["bg"].is_null();
+            let today =
+                (style.fg.filter(|_| !is_completed), style.bg, style.add_modifier.contains(Modifier::BOLD));
             assert_eq!(
                 today,
                 (colour(&looks["fg"]), colour(&looks["bg"]), looks["bold"] == true),

@@ -16,6 +16,9 @@ pub struct ProfileError {
     pub problem: String,
 }
 
+/// An error lists up to this many keys in full.
+const MOST_KEYS: usize = 64;
+
 impl Profile {
     pub fn parse(text: &str, origin: &str) -> Result<Self, ProfileError> {
         let fail = |problem: String| ProfileError { origin: clean(origin), problem };
@@ -23,7 +26,9 @@ impl Profile {
             let line = e.span().map(|s| text[..s.start.min(text.len())].matches('\n').count() + 1);
             let place = line.map(|l| format!("line {l}: ")).unwrap_or_default();
             let message = e.message().replacen("unknown variant", "unknown name", 1);
-            fail(format!("{place}{}{}", clean(&message), nearest(e.message())))
+            // Cleaning would cut a long list of known keys.
+            let message: Vec<String> = message.splitn(MOST_KEYS, ", `").map(clean).collect();
+            fail(format!("{place}{}{}", message.join(", `"), nearest(e.message())))
         };
         let profile: Self = if text.parse::<toml::Table>().is_ok_and(|keys| is_in_sql(&keys)) {
             super::like::read_library(text).map_err(unreadable)?.into_profile().map_err(fail)?
