@@ -103,7 +103,10 @@ pub(in crate::tui) fn draw_rates(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     draw_axis(ui, buf, inner, &curves);
     let rates = curves.map(|curve| values(&curve));
     let has_failures = rates[2].iter().flatten().any(|rate| *rate > 0.0);
-    let bands = Layout::vertical(vec![Constraint::Fill(1); if has_failures { 3 } else { 2 }]).split(inner);
+    let count = if has_failures { 3 } else { 2 };
+    // The first band gets the spare rows, so that the scale stands at the top.
+    let height = |at: u16| Constraint::Length((inner.height + count - 1 - at) / count);
+    let bands = Layout::vertical((0..count).map(height)).split(inner);
     let top = rates.iter().map(|r| scale(r)).fold(1.0, f64::max);
     let names = [("in", Role::Arrived), ("done", Role::Done), ("fail", Role::Failed)];
     for ((band, rates), (name, role)) in bands.iter().zip(rates).zip(names) {

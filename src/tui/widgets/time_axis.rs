@@ -29,11 +29,16 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, axis: Rect, span: Duration, reb
     if let Some(at) = width.checked_sub(NOW.len()).filter(|at| take(*at, NOW.len())) {
         write(at, NOW, Role::Dim);
     }
-    let fits = rebuilt.windows(LEGEND.len()).position(|columns| columns.iter().all(|is| *is));
-    if let Some(at) = fits.filter(|at| take(*at, LEGEND.len())) {
+    let labels = labels(ui, width, span);
+    // The legend must leave room for one time.
+    if let Some((at, label)) = labels.first().filter(|(at, label)| take(*at, label.chars().count())) {
+        write(*at, label, Role::Dim);
+    }
+    let mut fitting = rebuilt.windows(LEGEND.len()).enumerate().filter(|(_, is)| !is.contains(&false));
+    if let Some((at, _)) = fitting.find(|(at, _)| take(*at, LEGEND.len())) {
         write(at, LEGEND, Role::Accent);
     }
-    for (at, label) in labels(ui, width, span) {
+    for (at, label) in labels {
         if take(at, label.chars().count()) {
             write(at, &label, Role::Dim);
         }
