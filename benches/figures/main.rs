@@ -10,17 +10,23 @@
 //! | `key` | key to frame, before and while every query hangs | 50 ms |
 //! | `pass` | database time of a fast pass on queues of ROWS rows (default 100,000 and 1,000,000) | |
 //! | `library` | the figures of `pass` and `idle` on a bloated Oban table of ROWS rows | 5 ms, 1 % |
+//! | `traffic` | bytes to and from the server: idle, with 50 queues, with 10,000 leases | 4, 20, 50 kB/s |
+//! | `fleet` | 200 databases: first rows, age of the figures, a fault's delay, memory, CPU | 1, 15, 20 s, 64 MiB, 10 % |
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 #[path = "../../tests/support/fixtures.rs"]
 mod fixtures;
+mod fleet;
 mod frame;
 mod hour;
 mod key;
 mod library;
+mod relay;
 mod server;
+mod site;
 mod terminal;
+mod traffic;
 
 use std::time::Duration;
 
@@ -48,6 +54,15 @@ fn main() {
     }
     if start || idle || large || key || pass || library {
         server::all(server::Wanted { start, idle, large, key, pass, library }, &rows);
+    }
+    // The relays must go on while the benchmark waits for the screen.
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    if wanted("traffic") {
+        runtime.block_on(traffic::all());
+    }
+    if wanted("fleet") {
+        runtime.block_on(fleet::all());
     }
 }
 

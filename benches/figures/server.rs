@@ -75,7 +75,7 @@ pub fn all(wanted: Wanted, rows: &[u64]) {
     });
 }
 
-async fn connect(conninfo: &str) -> tokio_postgres::Client {
+pub async fn connect(conninfo: &str) -> tokio_postgres::Client {
     let (client, connection) = tokio_postgres::connect(conninfo, NoTls).await.unwrap();
     tokio::spawn(connection);
     client
@@ -128,19 +128,18 @@ async fn watched(what: &str, conninfo: &str, db: &tokio_postgres::Client) {
     );
 }
 
+pub const MANY_LEASES: &str = "
+    insert into pgwake.jobs (job_type, status, attempts, locked_by, locked_until, lease_token)
+    select 'type_' || i % 12, 'running', 1, 'worker-' || i % 500, now() + interval '1 hour', gen_random_uuid()
+    from generate_series(1, 10000) i;
+    insert into pgwake.workers (name, ledger, host, pid, version, started_at, seen_at)
+    select 'worker-' || i, 'jobs', 'app-' || i % 20, i, '0.1.0', now(), now() + interval '1 hour'
+    from generate_series(1, 500) i;
+    analyze pgwake.jobs";
+
 /// Measures an untouched dashboard on a queue with 10,000 leases and 500 workers.
 async fn large(conninfo: &str, db: &tokio_postgres::Client) {
-    db.batch_execute(
-        "insert into pgwake.jobs (job_type, status, attempts, locked_by, locked_until, lease_token)
-         select 'type_' || i % 12, 'running', 1, 'worker-' || i % 500, now() + interval '1 hour', gen_random_uuid()
-         from generate_series(1, 10000) i;
-         insert into pgwake.workers (name, ledger, host, pid, version, started_at, seen_at)
-         select 'worker-' || i, 'jobs', 'app-' || i % 20, i, '0.1.0', now(), now() + interval '1 hour'
-         from generate_series(1, 500) i;
-         analyze pgwake.jobs",
-    )
-    .await
-    .unwrap();
+    db.batch_execute(MANY_LEASES).await.unwrap();
     watched("10,000 leases and 500 workers", conninfo, db).await;
     db.batch_execute("truncate pgwake.jobs; truncate pgwake.workers").await.unwrap();
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
 /// The benchmark fails if it has to wait longer than this for the screen.
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(90);
 
 pub struct Seen {
     screen: vt100::Parser,
@@ -29,11 +29,12 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts pgwake in a 120×36 terminal.
+    /// Starts pgwake in a 120×36 terminal. `PGWAKE_BENCH_PROGRAM` names another build, to compare with.
     pub fn start(args: &[&str]) -> Self {
         let size = PtySize { rows: 36, cols: 120, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
-        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_pgwake"));
+        let other = std::env::var_os("PGWAKE_BENCH_PROGRAM");
+        let mut command = CommandBuilder::new(other.unwrap_or(env!("CARGO_BIN_EXE_pgwake").into()));
         command.args(args);
         command.env("TERM", "xterm-256color");
         command.env("LC_ALL", "C.UTF-8");

@@ -5,14 +5,16 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use tokio::time::timeout;
 
+use super::fleet::{FleetArgs, Purpose, Selection, State};
 use super::watched::Watched;
 use super::{
     Connect, Failure, Outcome, database_url, first_contact, open_sampler, print, print_warnings,
     sampler_setup,
 };
+use crate::config::Sampling;
 use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
-use crate::diagnosis::{Level, Range};
+use crate::diagnosis::{Level, Range, fleet_check};
 use crate::model::describe_unlisted;
 use crate::text::parse_time;
 
@@ -29,6 +31,8 @@ pub struct CheckArgs {
     /// Report UNKNOWN if the server doesn't answer within this time.
     #[arg(long, short = 't', value_name = "TIME", value_parser = parse_time, default_value = "10s")]
     pub timeout: Duration,
+    #[command(flatten)]
+    pub fleet: FleetArgs,
 }
 
 /// Share of the time after the first sample that further samples may use. The rest is for judging them.
@@ -36,7 +40,10 @@ const SHARE_FOR_RATES: f64 = 0.95;
 
 pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
     let mut unlisted = 0;
-    let checked = timeout(args.timeout, check_queues(connect, &args, &mut unlisted)).await;
+    let checked = match args.fleet.is_given() {
+        true => Ok(check_fleet(connect, &args).await),
+        false => timeout(args.timeout, check_queues(connect, &args, &mut unlisted)).await,
+    };
     let (level, text) = match checked {
         Ok(Ok(found)) => found,
         Ok(Err(failure)) => {
@@ -61,12 +68,7 @@ async fn check_queues(
 ) -> Result<(Level, String), Failure> {
     let deadline = Instant::now().checked_add(args.timeout);
     let mut setup = sampler_setup(connect, args.conninfo.clone())?;
-    // Raise the cap on counts above every count threshold, or the threshold could never be exceeded.
-    let ranges = args.warning.iter().chain(&args.critical);
-    let counts = ranges.filter(|(name, _)| Figure::find(name).is_some_and(|f| f.unit == Unit::Count));
-    for limit in counts.flat_map(|(_, range)| [range.start, range.end]).filter(|limit| limit.is_finite()) {
-        setup.sampling.cap = setup.sampling.cap.max(limit.min(1e9) as i64 + 1);
-    }
+    raise_cap(&mut setup.sampling, args);
     let sampler = match open_sampler(&setup).await {
         Ok(sampler) => sampler,
         Err(failure) => return Err(first_contact::explain(connect, failure).await),
@@ -86,6 +88,27 @@ async fn check_queues(
     let (level, text) = check_listed(&watched.samples, *unlisted, &watched.tracker, &ranges);
     // Hundreds of queues may leave no time to measure rates. A problem that was found counts all the same.
     Ok(if is_complete || level > Level::Unknown { (level, text) } else { no_answer(args, *unlisted) })
+}
+
+/// A member that hasn't answered in time is unknown. The others count all the same.
+async fn check_fleet(connect: &Connect, args: &CheckArgs) -> Result<(Level, String), Failure> {
+    let began = Instant::now();
+    let mut selection = Selection::find(connect, args.conninfo.clone(), &args.fleet, Purpose::Monitoring)?;
+    raise_cap(&mut selection.setup.sampling, args);
+    let state = State::new(&selection);
+    let left = args.timeout.saturating_sub(began.elapsed()).mul_f64(SHARE_FOR_RATES);
+    state.watch_while(&selection.setup, state.settled(left)).await;
+    let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
+    Ok(state.ask(|fleet, mono| fleet_check::check(fleet, &ranges, mono)))
+}
+
+/// Raises the cap on counts above every count threshold, or the threshold could never be exceeded.
+fn raise_cap(sampling: &mut Sampling, args: &CheckArgs) {
+    let ranges = args.warning.iter().chain(&args.critical);
+    let counts = ranges.filter(|(name, _)| Figure::find(name).is_some_and(|f| f.unit == Unit::Count));
+    for limit in counts.flat_map(|(_, range)| [range.start, range.end]).filter(|limit| limit.is_finite()) {
+        sampling.cap = sampling.cap.max(limit.min(1e9) as i64 + 1);
+    }
 }
 
 fn no_answer(args: &CheckArgs, unlisted: u64) -> (Level, String) {

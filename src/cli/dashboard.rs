@@ -3,40 +3,34 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, mpsc as std_mpsc};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use clap::Args;
-use futures_util::FutureExt;
 use tokio::sync::{mpsc, watch};
 
-use super::event_loop::{
-    self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions, SuspendRequest,
-};
-use super::handler::{HandlerSource, JobHandler, configured_queues};
-use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
-use super::table_guide::TableGuide;
+use super::event_loop::{self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions};
+use super::handler::{JobHandler, configured_queues};
+use super::network::{self, NETWORK_END, Network, Opened, ScreenEnds};
+use super::source::{Live, Source};
 use super::{
-    Connect, Failure, Outcome, THREADS_END, choose_profiles, first_contact, open_sampler, print_err,
-    recorder, resolve_conninfo, runtime, settings,
+    Connect, Failure, Outcome, choose_profiles, print_err, recorder, resolve_conninfo, runtime, settings,
 };
 use crate::config::{self, Settings, Target};
-use crate::demo::Demo;
-use crate::model::{Audited, Sink};
-use crate::operations::{Operator, audit_path, operator_name};
-use crate::postgres::{ListenConfig, Listener};
-use crate::queue::Draft;
+use crate::diagnosis::FleetView;
+use crate::operations::operator_name;
+use crate::postgres::Conninfo;
 use crate::queue::profile::Profile;
-use crate::sampler::{self, EventBuffer, Sampler, SlowSampler};
-use crate::tui::state;
+use crate::sampler::{self, EventBuffer};
+use crate::tui::state::{self, App};
 use crate::worker;
 
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub struct DashboardArgs {
     /// Turn off every action that changes something.
     #[arg(long)]
     pub read_only: bool,
     /// Connection string for the LISTEN session, to bypass a pooler. Anything left out comes from the main connection.
-    #[arg(long, value_name = "CONNINFO")]
+    #[arg(long, value_name = "CONNINFO", conflicts_with_all = ["fleet", "each_database"])]
     pub listen: Option<String>,
     /// Time between samples [default: 1s].
     #[arg(long, value_name = "TIME")]
@@ -53,46 +47,54 @@ pub struct DashboardArgs {
     #[arg(long)]
     pub show_payloads: bool,
     /// Also write every event to this new file, as JSON lines without payloads.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["fleet", "each_database"])]
     pub record: Option<PathBuf>,
 }
 
-/// How long the network thread may take to shut down. Running jobs finish or are given back in this time.
-const NETWORK_END: Duration = Duration::from_secs(2);
-
-pub(super) struct Network {
-    pub sampler: sampler::Setup,
-    pub handler: Option<JobHandler>,
-    pub worker: config::WorkerSettings,
-    pub demo: Option<Arc<Demo>>,
-    /// Collect the workers' steps all the time, not only while the screen that shows them is open.
-    pub watch: bool,
-    /// The user's options, with which the configuration file and the folder of profiles are found. `None` in the demo.
-    pub options: Option<Connect>,
+/// What a dashboard shows, and what it connects to.
+pub(super) struct Prepared {
+    pub setup: state::Setup,
+    pub network: Network,
 }
 
-/// The first connection's sessions, and the tables that were recognized if there was no known queue.
-struct Connected {
-    sampler: Sampler,
-    listener: Listener,
-    profiles: watch::Sender<Vec<Profile>>,
-    recognized: Option<Vec<Draft>>,
+/// Makes sure that there is a terminal, and reads the settings.
+pub(super) fn load_settings(
+    connect: &Connect,
+    args: &DashboardArgs,
+) -> Result<settings::LoadedSettings, Failure> {
+    crate::tui::terminal::Guard::check().map_err(|e| Failure::usage(ScreenError::NoTerminal(e)))?;
+    let mut found = settings::load(connect)?;
+    settings::set_option(&mut found.settings, ("sampling", "interval"), args.interval.as_deref())?;
+    Ok(found)
 }
 
 pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs) -> Outcome {
     let start = Instant::now();
-    crate::tui::terminal::Guard::check().map_err(|e| Failure::usage(ScreenError::NoTerminal(e)))?;
-    let mut found = settings::load(connect)?;
+    let found = load_settings(connect, args)?;
     let target = settings::find_target(connect, text.as_deref())?;
-    settings::set_option(&mut found.settings, ("sampling", "interval"), args.interval.as_deref())?;
-    let read_only = why_read_only(args, &found.settings, target.as_ref());
     let mut profiles = choose_profiles(connect, text.as_deref())?;
     // A person sees every known table. Only scripts are kept to those that they saw before.
     profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
+    let conninfo = resolve_conninfo(connect, text, args.listen.clone())?;
+    let Prepared { setup, network } = prepare(connect, args, &found, target, profiles, conninfo)?;
+    let mut options = settings::screen_options(&found, &args.appearance, start);
+    options.notes.extend(connect.uses_database_url.then(|| super::database_url::IS_USED.to_owned()));
+    run_dashboard(setup, options, network, Arc::default(), args.record.as_deref())
+}
+
+pub(super) fn prepare(
+    connect: &Connect,
+    args: &DashboardArgs,
+    found: &settings::LoadedSettings,
+    target: Option<Target>,
+    profiles: Vec<Profile>,
+    conninfo: Conninfo,
+) -> Result<Prepared, Failure> {
+    let read_only = why_read_only(args, &found.settings, target.as_ref());
     let sampler = sampler::Setup {
         profiles,
         live_profiles: None,
-        conninfo: resolve_conninfo(connect, text, args.listen.clone())?,
+        conninfo,
         sampling: found.settings.sampling,
         thresholds: found.settings.thresholds,
         limits: found.settings.limits.clone(),
@@ -104,8 +106,6 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         Err(failure) if args.handler.is_none() => (None, Some(failure.line)),
         Err(failure) => return Err(failure),
     };
-    let mut options = settings::screen_options(&found, &args.appearance, start);
-    options.notes.extend(connect.uses_database_url.then(|| super::database_url::IS_USED.to_owned()));
     let mut setup = state::Setup::new(sampler.conninfo.address());
     setup.read_only = read_only;
     setup.label = target.as_ref().map(|t| t.label.clone().unwrap_or_else(|| t.name.clone()));
@@ -116,7 +116,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
     setup.worker = match &handler {
         Some(handler) => state::WorkerSetup::Available { handler: handler.name().to_owned() },
         None => {
-            state::WorkerSetup::Unavailable { how: why_none.unwrap_or_else(|| how_to_configure(&found)) }
+            state::WorkerSetup::Unavailable { how: why_none.unwrap_or_else(|| how_to_configure(found)) }
         }
     };
     setup.runs = handler.as_ref().and_then(JobHandler::exec).map(worker::Exec::command_line);
@@ -125,7 +125,6 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         false => args.work_on.clone(),
     };
     setup.utc_offset_s = event_loop::utc_offset_s();
-    let events = Arc::new(EventBuffer::default());
     let network = Network {
         sampler,
         handler,
@@ -134,7 +133,7 @@ pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs)
         watch: args.record.is_some(),
         options: Some(connect.clone()),
     };
-    run_dashboard(setup, options, network, events, args.record.as_deref())
+    Ok(Prepared { setup, network })
 }
 
 fn how_to_configure(found: &settings::LoadedSettings) -> String {
@@ -158,14 +157,26 @@ fn why_read_only(args: &DashboardArgs, settings: &Settings, target: Option<&Targ
 }
 
 pub(super) fn run_dashboard(
-    mut setup: state::Setup,
-    mut options: ScreenOptions,
-    mut network: Network,
+    setup: state::Setup,
+    options: ScreenOptions,
+    network: Network,
     events: Arc<EventBuffer>,
     record: Option<&Path>,
 ) -> Outcome {
     // Install the panic hook before any other thread starts, so that no panic message is printed over the screen.
     crate::tui::terminal::watch_panics();
+    // If the first connection fails, the error is printed instead of a screen.
+    show(setup, options, Opened::connect(network, events)?, record, None).map(drop)
+}
+
+/// Shows a dashboard until it's closed, and returns its last state. `fleet` is the fleet that it was opened from.
+pub(super) fn show(
+    mut setup: state::Setup,
+    mut options: ScreenOptions,
+    opened: Opened,
+    record: Option<&Path>,
+    fleet: Option<watch::Receiver<FleetView>>,
+) -> Result<Box<App>, Failure> {
     setup.operator = operator_name();
     let (intents, received) = mpsc::channel(64);
     let (leave, left) = watch::channel(false);
@@ -173,139 +184,33 @@ pub(super) fn run_dashboard(
     let commands: Arc<OnceLock<worker::Exec>> = Arc::default();
     let (requests, pauses) = mpsc::unbounded_channel();
     options.pause = Some(Pause { requests, commands: commands.clone() });
-    let sink: Arc<dyn Sink> = events.clone();
-    let network_runtime = runtime()?;
-    // If the first connection fails, the error is printed instead of a screen.
-    let connected = match network_runtime.block_on(Box::pin(connect(&mut network, &sink))) {
-        Ok(connected) => connected,
-        Err(failure) => {
-            network_runtime.shutdown_timeout(THREADS_END);
-            return Err(failure);
-        }
-    };
+    let events = opened.events.clone();
     // Create the file only after connecting: a trust prompt reruns the command, and the file must not exist then.
-    if let Some(path) = record {
-        options.recorder = Some(recorder::start_recording(path, &setup, events.clone())?);
-    }
-    let for_worker = commands.clone();
-    std::thread::Builder::new()
-        .name("network".to_owned())
-        // Debug builds need more than the default of 2 MiB.
-        .stack_size(8 << 20)
-        .spawn(move || {
-            let screen = ScreenEnds { intents: received, leave: left, pauses, commands: for_worker };
-            network_runtime.block_on(run_network(network, connected, sink, screen));
-            drop(network_runtime);
-            let _ = done.send(());
-        })?;
+    let recorder =
+        record.map(|path| recorder::start_recording(path, &setup, events.clone())).transpose()?;
+    let screen = ScreenEnds { intents: received, leave: left, pauses, commands: commands.clone() };
+    network::thread("network").spawn(move || {
+        opened.run(screen);
+        let _ = done.send(());
+    })?;
+    let mut app = Box::new(App::new(setup.clone()));
+    let source =
+        Source::Live(Box::new(Live { recorder, ..Live::new(setup, events, intents, options.start) }));
     // If the screen panics, the network thread must still shut down gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
-        Ok::<_, Failure>(runtime()?.block_on(event_loop::run(setup, events, intents, options)))
+        Ok::<_, Failure>(runtime()?.block_on(event_loop::show_app(&mut app, source, options, fleet)))
     }));
     let _ = leave.send(true);
-    let _ = ended.recv_timeout(NETWORK_END);
+    // The table of a fleet doesn't wait for the network.
+    if !app.goes_back() {
+        let _ = ended.recv_timeout(NETWORK_END);
+    }
     if let Some(commands) = commands.get().filter(|c| c.running() > 0) {
         // A job is given back only after its command has exited.
         print_err("pgwake: waiting for commands to end");
         let _ = ended.recv_timeout(COMMANDS_END);
         commands.kill_all();
     }
-    result.unwrap_or(Ok(Err(ScreenError::Panicked)))?.map_err(Failure::failed)
-}
-
-async fn connect(network: &mut Network, sink: &Arc<dyn Sink>) -> Result<Connected, Failure> {
-    let setup = &mut network.sampler;
-    let (profiles, live) = watch::channel(setup.profiles.clone());
-    setup.live_profiles = Some(live);
-    let (sampler, recognized) = match (open_sampler(setup).await, &network.options) {
-        (Err(failure), Some(options)) => {
-            let found = first_contact::add_guesses(options, setup, failure).await?;
-            profiles.send_replace(setup.profiles.clone());
-            (open_sampler(setup).await?, Some(found.drafts))
-        }
-        (sampler, _) => (sampler?, None),
-    };
-    let channels = crate::queue::channels(sampler.queues());
-    let config = ListenConfig::new(setup.conninfo.clone(), channels).map_err(Failure::failed)?;
-    let listener = Listener::follow(config, sampler.channels(), sink.clone());
-    Ok(Connected { sampler, listener, profiles, recognized })
-}
-
-/// What the network thread shares with the screen.
-struct ScreenEnds {
-    intents: mpsc::Receiver<crate::model::Intent>,
-    leave: watch::Receiver<bool>,
-    pauses: mpsc::UnboundedReceiver<SuspendRequest>,
-    commands: Arc<OnceLock<worker::Exec>>,
-}
-
-/// Runs all database I/O until the screen closes.
-async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>, screen: ScreenEnds) {
-    let ScreenEnds { intents, leave, pauses, commands } = screen;
-    let Connected { sampler, listener, profiles, recognized } = connected;
-    let (setup, options) = (network.sampler, network.options);
-    let operator = Operator::new(
-        setup.conninfo.clone(),
-        setup.profiles.clone(),
-        // Not set for a standby: the standby rejects writes itself, and may be promoted later.
-        setup.read_only.clone(),
-        Audited::FROM_DASHBOARD.to_owned(),
-        audit_path(),
-        sink.clone(),
-    );
-    let parts = WorkerParts {
-        conninfo: setup.conninfo.clone(),
-        profiles: profiles.subscribe(),
-        grace: NETWORK_END.mul_f64(0.6),
-        source: options.clone().map(HandlerSource),
-        commands,
-    };
-    let worker = EmbeddedWorker::new(parts, Arc::new(listener), sink.clone());
-    network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
-    let is_search =
-        options.as_ref().is_some_and(|options| first_contact::is_search(options, &setup.profiles));
-    let beside = (is_search && recognized.is_none()).then(|| sampler.queues().to_vec());
-    let folder = options.and_then(|options| settings::load(&options).ok()?.folder("profiles"));
-    let mut guide = TableGuide::new(setup.conninfo.clone(), profiles, folder, sink.clone());
-    guide.add_recognized(recognized.unwrap_or_default());
-    let (tables, about_tables) = mpsc::channel(16);
-    let guide = Box::pin(guide.run(beside, about_tables));
-    let (interval, intervals) = watch::channel(setup.sampling.interval);
-    let (watching, is_watching) = watch::channel(network.watch);
-    let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
-    let (reads, to_read) = mpsc::channel(16);
-    let slow = SlowSampler::for_dashboard(setup, sampler.shown().subscribe());
-    let slow = slow.run(sink.clone(), to_read, leave.clone());
-    let runner = IntentRunner {
-        operator,
-        worker,
-        demo: network.demo,
-        reads,
-        tables,
-        interval,
-        shown: sampler.shown(),
-        watching,
-        always_watch: network.watch,
-    };
-    let (mut gone, left) = (leave.clone(), leave.clone());
-    let work = runner.run(intents, pauses);
-    tokio::pin!(work);
-    let fast = sampler.run(sink, intervals, leave);
-    // Catch a sampler panic so that the runner still shuts down gracefully. The panic hook reports the panic and closes
-    // the screen.
-    let sample =
-        AssertUnwindSafe(async { tokio::join!(fast, slow, steps, until_gone(guide, left)) }).catch_unwind();
-    tokio::pin!(sample);
-    // Sampling continues while the runner finishes its work.
-    tokio::select! {
-        () = &mut work => {}
-        _ = async { tokio::join!(&mut sample, gone.wait_for(|gone| *gone)) } => work.await,
-    }
-}
-
-async fn until_gone(work: impl Future<Output = ()>, mut leave: watch::Receiver<bool>) {
-    tokio::select! {
-        () = work => {}
-        _ = leave.wait_for(|gone| *gone) => {}
-    }
+    result.unwrap_or(Ok(Err(ScreenError::Panicked)))?.map_err(Failure::failed)?;
+    Ok(app)
 }

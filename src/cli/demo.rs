@@ -8,10 +8,11 @@ use clap::Args;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::dashboard::{Network, run_dashboard};
+use super::dashboard::run_dashboard;
 use super::event_loop::{Appearance, ScreenError, utc_offset_s};
+use super::network::Network;
 use super::signals::QuitSignals;
-use super::{Failure, Outcome, block_on, print, print_err, runtime, settings};
+use super::{Failure, Outcome, block_on, demo_fleet, print, print_err, runtime, settings};
 use crate::config::{self, Settings};
 use crate::demo::{Demo, DemoOptions, Options};
 use crate::diagnosis::Tracker;
@@ -38,6 +39,9 @@ pub struct DemoArgs {
     /// Begin with this lesson. With --headless, print what happened and end; an unexpected outcome is an error.
     #[arg(long, value_name = "NAME", value_parser = lesson)]
     pub lesson: Option<Lesson>,
+    /// Show a dozen databases in one table, two of them in trouble.
+    #[arg(long, conflicts_with_all = ["lesson", "record", "rate"])]
+    pub fleet: bool,
     /// Print the name and the subject of each lesson.
     #[arg(long)]
     pub list: bool,
@@ -64,7 +68,14 @@ pub(super) fn run(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     if !(0.0..=5000.0).contains(&args.rate) {
         return Err(Failure::usage("--rate: must be between 0 and 5000 jobs per second"));
     }
-    if args.headless { block_on(headless(args)) } else { on_screen(connect, args) }
+    match (args.fleet, args.headless) {
+        (true, true) => {
+            block_on(demo_fleet::headless(server_options(args), Duration::from_secs(args.seconds)))
+        }
+        (true, false) => demo_fleet::on_screen(connect, server_options(args), &args.appearance),
+        (false, true) => block_on(headless(args)),
+        (false, false) => on_screen(connect, args),
+    }
 }
 
 fn server_options(args: &DemoArgs) -> Options {

@@ -11,19 +11,20 @@ use chrono::Local;
 use clap::Args;
 use crossterm::event::EventStream;
 use futures_util::StreamExt;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use super::keepsakes::{self, Saving};
 use super::signals::{Request, Signals};
 use super::source::{Live, Recorder, Source};
 use crate::config::Keymap;
+use crate::diagnosis::FleetView;
 use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
 use crate::sampler::EventBuffer;
 use crate::tui::state::{self, App, Msg};
 use crate::tui::terminal::{self, Colours, Guard, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
-use crate::worker::{Exec, time_asleep};
+use crate::worker::Exec;
 
 #[derive(Clone, Debug, Default, Args)]
 pub struct Appearance {
@@ -120,22 +121,32 @@ pub async fn run(
     mut options: ScreenOptions,
 ) -> Result<(), ScreenError> {
     let recorder = options.recorder.take();
-    let live =
-        Live { setup, events, intents, start: options.start, asleep: time_asleep(), recorder, dropped: 0 };
+    let live = Live { recorder, ..Live::new(setup, events, intents, options.start) };
     show(Source::Live(Box::new(live)), options).await
 }
 
-pub(super) async fn show(source: Source, mut options: ScreenOptions) -> Result<(), ScreenError> {
+pub(super) async fn show(source: Source, options: ScreenOptions) -> Result<(), ScreenError> {
+    show_app(&mut source.app(), source, options, None).await
+}
+
+/// Shows `app`, which outlives the screen. `fleet` is the fleet that it belongs to.
+pub(super) async fn show_app(
+    app: &mut App,
+    source: Source,
+    mut options: ScreenOptions,
+    mut fleet: Option<watch::Receiver<FleetView>>,
+) -> Result<(), ScreenError> {
     let themes = themes(&options).map_err(|error| error.because_of(&options.notes))?;
     let mut signals = Signals::new()?;
     // Needed for replays. The dashboard already called this before starting its network thread.
     terminal::watch_panics();
-    let mut app = source.app();
+    fleet.iter_mut().for_each(watch::Receiver::mark_changed);
     let names = themes.iter().map(|t| t.name().to_owned()).collect();
     app.set_keys_and_themes(std::mem::take(&mut options.keys), names);
     let mut event_loop = EventLoop {
         app,
         source,
+        fleet,
         start: options.start,
         pace: Pace::default(),
         pause: options.pause.take(),
@@ -185,9 +196,20 @@ fn themes(options: &ScreenOptions) -> Result<Vec<Theme>, ThemeError> {
     Ok(themes)
 }
 
-struct EventLoop {
-    app: App,
+/// Waits for the fleet's next view. Without a fleet, it waits for ever.
+async fn next_view(fleet: &mut Option<watch::Receiver<FleetView>>) -> FleetView {
+    if let Some(views) = fleet
+        && views.changed().await.is_ok()
+    {
+        return views.borrow_and_update().clone();
+    }
+    std::future::pending().await
+}
+
+struct EventLoop<'a> {
+    app: &'a mut App,
     source: Source,
+    fleet: Option<watch::Receiver<FleetView>>,
     start: Instant,
     pace: Pace,
     pause: Option<Pause>,
@@ -200,7 +222,7 @@ struct EventLoop {
     saving: Saving,
 }
 
-impl EventLoop {
+impl EventLoop<'_> {
     async fn run(
         mut self,
         guard: &mut Guard,
@@ -233,6 +255,7 @@ impl EventLoop {
                     Some(Err(e)) if e.kind() == io::ErrorKind::Interrupted => {}
                     Some(Err(_)) | None => return Ok(()),
                 },
+                view = next_view(&mut self.fleet) => self.update(Msg::Fleet(Box::new(view))),
                 event = self.source.next() => self.add_events(event),
                 () = tokio::time::sleep(wait) => {
                     if !terminal::is_alive() {
@@ -251,7 +274,7 @@ impl EventLoop {
     fn draw(&mut self, guard: &mut Guard, themes: &[Theme]) -> io::Result<()> {
         let now = self.now();
         let theme = &themes[self.app.theme % themes.len()];
-        guard.draw(|frame| self.zones = tui::draw_zones(frame, &self.app, now, theme))?;
+        guard.draw(|frame| self.zones = tui::draw_zones(frame, self.app, now, theme))?;
         self.app.limit_scrolling(self.zones.last_top);
         self.pace.drawn(self.start.elapsed());
         Ok(())
@@ -338,12 +361,12 @@ impl EventLoop {
     }
 
     fn now(&mut self) -> Now {
-        self.source.advance_to_now(&mut self.app)
+        self.source.advance_to_now(self.app)
     }
 
     /// Waits, without drawing, until the first connection succeeds or fails. Returns `false` on a quit signal.
     async fn wait_for_connection(&mut self, signals: &mut Signals) -> Result<bool, ScreenError> {
-        let is_live = matches!(self.source, Source::Live(_));
+        let is_live = matches!(self.source, Source::Live(_)) && !self.app.is_fleet();
         while is_live && self.app.live().link == LinkState::Connecting {
             tokio::select! {
                 biased;
@@ -393,7 +416,7 @@ impl EventLoop {
 
     fn update_at(&mut self, msg: Msg, now: Now) {
         self.pace.changed();
-        for intent in state::update(&mut self.app, msg, now) {
+        for intent in state::update(self.app, msg, now) {
             let is_saving = matches!(intent, Intent::Copy(_) | Intent::Report(_) | Intent::SaveRecording);
             if is_saving || matches!(intent, Intent::Redraw | Intent::Suspend | Intent::Alarm) {
                 self.own_intents.push(intent);

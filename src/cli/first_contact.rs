@@ -1,4 +1,4 @@
-//! Looks for queues in tables that no profile describes, and says what to try if there are none.
+//! Falls back on guessed tables if a database has no known queue, and says what to try if there are none.
 
 use std::io::IsTerminal;
 
@@ -7,6 +7,7 @@ use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
 use crate::sampler::Setup;
+use crate::sampler::unknown_tables::find_tables;
 use crate::text::{clean, did_you_mean, quote_shell};
 
 /// Number of tables that get a line of their own.
@@ -17,35 +18,6 @@ pub(super) async fn connect(conninfo: &Conninfo) -> Result<Session, Error> {
     let session = Session::connect(conninfo, Purpose::Stats).await?;
     session.set(&[("lock_timeout", "'100ms'"), ("statement_timeout", "'3s'")]).await?;
     Ok(session)
-}
-
-/// Finds the tables that look like queues, apart from those of `open` queues. Their names differ from all others.
-pub(super) async fn find_tables(
-    session: &Session,
-    open: &[Queue],
-    profiles: &[Profile],
-) -> Result<Candidates, Error> {
-    // A guess would get the states of a library's unsupported release wrong.
-    let unsupported = queue::unsupported_releases(session).await.unwrap_or_default();
-    let is_known = |schema: &str, table: &str| {
-        let is_unsupported = unsupported.iter().any(|release| {
-            let prefix = release.table.split_inclusive('_').next().unwrap_or_default();
-            release.schema == schema && (schema != "public" || table.starts_with(prefix))
-        });
-        is_unsupported || open.iter().any(|queue| queue.has_table(schema, table))
-    };
-    let mut found = Box::pin(Candidates::find(session, &is_known, open.is_empty())).await?;
-    let mut taken: Vec<String> = profiles.iter().map(|profile| profile.name.clone()).collect();
-    taken.extend(open.iter().map(|queue| queue.name().to_owned()));
-    for draft in &mut found.drafts {
-        draft.choose_name(&|name| is_builtin(name) || taken.iter().any(|other| other == name));
-        taken.push(draft.name().to_owned());
-    }
-    Ok(found)
-}
-
-pub(super) fn is_builtin(name: &str) -> bool {
-    queue::profile::BUILTIN.iter().any(|(known, _)| *known == name)
 }
 
 /// Whether pgwake looks for any queue, because the user has named none.

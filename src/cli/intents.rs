@@ -16,6 +16,7 @@ use crate::operations::{Operator, Stopper};
 use crate::postgres::Listener;
 use crate::queue::QueueError;
 use crate::queue::profile::Profile;
+use crate::sampler::Shown;
 use crate::worker::{self, Exec, Stop};
 
 pub(super) struct IntentRunner {
@@ -27,8 +28,8 @@ pub(super) struct IntentRunner {
     /// Sends requests about how tables are read.
     pub tables: mpsc::Sender<TableIntent>,
     pub interval: watch::Sender<Duration>,
-    /// Name of the queue on the screen, for the sampler.
-    pub shown: watch::Sender<Option<String>>,
+    /// What the screen shows, for the samplers.
+    pub shown: watch::Sender<Shown>,
     /// Whether workers should report their individual steps.
     pub watching: watch::Sender<bool>,
     pub always_watch: bool,
@@ -89,7 +90,11 @@ impl IntentRunner {
                         continue;
                     }
                     Intent::Show { queue } => {
-                        shown.send_replace(queue);
+                        shown.send_modify(|shown| shown.queue = queue);
+                        continue;
+                    }
+                    Intent::Leases(detail) => {
+                        shown.send_modify(|shown| shown.leases = detail);
                         continue;
                     }
                     Intent::Watch { on } => {

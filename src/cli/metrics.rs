@@ -6,17 +6,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use clap::builder::ArgPredicate;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 
+use super::fleet::{FleetArgs, Purpose, Selection, State};
 use super::signals::{Request, Signals};
 use super::{Connect, Failure, Outcome, print, print_err, sampler_setup, settings};
 use crate::export::http::{self, Limits, Page};
-use crate::export::metrics::{CONTENT_TYPE, Exporter};
-use crate::model::{Event, Link, Sink};
+use crate::export::metrics::{CONTENT_TYPE, Exporter, FleetExporter};
+use crate::model::{Event, FleetEvent, FleetSink, Link, Sink};
 use crate::postgres::{Backoff, ListenConfig, Listener};
-use crate::sampler::{Setup, SlowSampler};
+use crate::sampler::{Setup, SlowSampler, watch_fleet};
 use crate::tui::terminal;
 
 #[derive(Debug, Args)]
@@ -32,44 +34,90 @@ pub struct MetricsArgs {
     /// metrics through a browser.
     #[arg(long, value_name = "NAME")]
     pub allow_host: Vec<String>,
-    /// Time between samples, 100ms to 1h. Scrapes in between get the newest sample [default: 5s].
+    /// Time between samples, 100ms to 1h. Scrapes in between get the newest sample [default: 5s, or a fleet's own].
     #[arg(long, value_name = "TIME", default_value = "5s", hide_default_value = true)]
+    #[arg(
+        default_value_if("fleet", ArgPredicate::IsPresent, AS_SET),
+        default_value_if("each_database", "true", AS_SET)
+    )]
     pub interval: String,
     /// Print the metrics once and exit.
     #[arg(long, conflicts_with = "address")]
     pub once: bool,
+    #[command(flatten)]
+    pub fleet: FleetArgs,
 }
 
-/// Feeds events to the exporter, and serves HTTP requests from the exporter's state.
-struct Endpoint {
-    exporter: Mutex<Exporter>,
+/// The interval of a fleet if the command line has none.
+const AS_SET: &str = "as set";
+
+/// How long `--once` waits for the slowest member of a fleet.
+const FLEET_WITHIN: Duration = Duration::from_secs(60);
+
+/// What HTTP requests are answered from.
+trait Metrics: Send + Sync + 'static {
+    fn text(&self) -> String;
+    fn is_up(&self) -> bool;
+}
+
+fn page(metrics: &dyn Metrics, path: &str) -> Option<Page> {
+    match path {
+        "/metrics" => Some(Page { status: 200, content_type: CONTENT_TYPE, text: metrics.text() }),
+        "/" => Some(Page::plain(
+            200,
+            "pgwake serves its metrics at /metrics. /ready says whether the database answers, /healthz whether \
+             this exporter does.",
+        )),
+        "/healthz" => Some(Page::plain(200, "alive")),
+        "/ready" => Some(match metrics.is_up() {
+            true => Page::plain(200, "up"),
+            false => Page::plain(503, "the database doesn't answer"),
+        }),
+        _ => None,
+    }
+}
+
+/// Feeds events to an exporter, with the time.
+struct Endpoint<E = Exporter> {
+    exporter: Mutex<E>,
     start: Instant,
 }
 
-impl Endpoint {
-    fn with_exporter<T>(&self, ask: impl FnOnce(&mut Exporter, Duration) -> T) -> T {
+impl<E> Endpoint<E> {
+    fn new(exporter: E) -> Arc<Self> {
+        Arc::new(Self { exporter: Mutex::new(exporter), start: Instant::now() })
+    }
+
+    fn with_exporter<T>(&self, ask: impl FnOnce(&mut E, Duration) -> T) -> T {
         let mut exporter = self.exporter.lock();
         ask(&mut exporter, self.start.elapsed())
     }
+}
 
-    fn page(&self, path: &str) -> Option<Page> {
-        match path {
-            "/metrics" => Some(Page {
-                status: 200,
-                content_type: CONTENT_TYPE,
-                text: self.with_exporter(|exporter, mono| exporter.text(mono)),
-            }),
-            "/" => Some(Page::plain(
-                200,
-                "pgwake serves its metrics at /metrics. /ready says whether the database answers, /healthz whether \
-                 this exporter does.",
-            )),
-            "/healthz" => Some(Page::plain(200, "alive")),
-            "/ready" => Some(match self.with_exporter(|exporter, mono| exporter.is_up(mono)) {
-                true => Page::plain(200, "up"),
-                false => Page::plain(503, "the database doesn't answer"),
-            }),
-            _ => None,
+impl Metrics for Endpoint {
+    fn text(&self) -> String {
+        self.with_exporter(|exporter, mono| exporter.text(mono))
+    }
+
+    fn is_up(&self) -> bool {
+        self.with_exporter(|exporter, mono| exporter.is_up(mono))
+    }
+}
+
+impl Metrics for Endpoint<FleetExporter> {
+    fn text(&self) -> String {
+        self.with_exporter(|exporter, mono| exporter.text(mono))
+    }
+
+    fn is_up(&self) -> bool {
+        self.with_exporter(|exporter, mono| exporter.is_up(mono))
+    }
+}
+
+impl FleetSink for Endpoint<FleetExporter> {
+    fn emit(&self, name: &str, event: FleetEvent) {
+        if let Some(line) = self.with_exporter(|exporter, mono| exporter.add(name, event, mono)) {
+            print_err(format_args!("pgwake: {line}"));
         }
     }
 }
@@ -84,16 +132,48 @@ impl Sink for Endpoint {
 }
 
 pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
-    let mut setup = sampler_setup(connect, args.conninfo)?;
+    if args.fleet.is_given() {
+        return run_fleet(connect, args).await;
+    }
+    let mut setup = sampler_setup(connect, args.conninfo.clone())?;
     let mut settings = settings::load(connect)?.settings;
     settings::set_option(&mut settings, ("sampling", "interval"), Some(&args.interval))?;
     setup.sampling.interval = settings.sampling.interval;
-    let fallback_s = settings.worker.fallback.as_secs_f64();
-    let exporter = Mutex::new(Exporter::new(setup.thresholds, fallback_s));
-    let endpoint = Arc::new(Endpoint { exporter, start: Instant::now() });
+    let endpoint = Endpoint::new(Exporter::new(setup.thresholds, settings.worker.fallback.as_secs_f64()));
     if args.once {
         return print_once(setup, &endpoint).await;
     }
+    let sample =
+        async |left| sample_and_listen(connect.clone(), setup.clone(), endpoint.clone(), left).await;
+    serve(args, endpoint.clone(), sample).await
+}
+
+async fn run_fleet(connect: &Connect, args: MetricsArgs) -> Outcome {
+    let mut selection = Selection::find(connect, args.conninfo.clone(), &args.fleet, Purpose::Monitoring)?;
+    let mut settings = settings::load(connect)?.settings;
+    let interval = Some(args.interval.as_str()).filter(|interval| *interval != AS_SET);
+    settings::set_option(&mut settings, ("fleet", "interval"), interval)?;
+    selection.setup.settings = settings.fleet;
+    let endpoint = Endpoint::new(FleetExporter::new(selection.setup.thresholds, selection.fallback_s));
+    selection.announce(&*endpoint);
+    if args.once {
+        let state = State::new(&selection);
+        let both = (&state, &*endpoint);
+        tokio::select! {
+            () = state.settled(FLEET_WITHIN) => return print(&endpoint.text()),
+            never = Box::pin(watch_fleet(&selection.setup, &both)) => match never {},
+        }
+    }
+    let sample = async |_| match Box::pin(watch_fleet(&selection.setup, &*endpoint)).await {};
+    serve(args, endpoint.clone(), sample).await
+}
+
+/// Serves `metrics` until a signal ends the program. `sample` starts anew after the program was suspended.
+async fn serve(
+    args: MetricsArgs,
+    metrics: Arc<dyn Metrics>,
+    sample: impl AsyncFn(watch::Receiver<bool>),
+) -> Outcome {
     let listener = TcpListener::bind(args.address).await.map_err(|e| {
         Failure::failed(format!(
             "can't listen on {}: {e}; choose another port with --address",
@@ -106,13 +186,12 @@ pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
         print_err(format_args!("pgwake: warning: {warning}"));
     }
     let (leave, left) = watch::channel(false);
-    let pages = endpoint.clone();
     let names = args.allow_host;
     let serve = http::serve(
         listener,
         Arc::new(move |path: &str, host: Option<&str>| match host {
             Some(host) if !is_allowed_host(host, at.ip(), &names) => Some(Page::plain(421, WRONG_HOST)),
-            _ => pages.page(path),
+            _ => page(&*metrics, path),
         }),
         Limits::default(),
         left.clone(),
@@ -122,7 +201,7 @@ pub(super) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
     loop {
         let request = tokio::select! {
             () = &mut serve => break,
-            () = sample_and_listen(connect.clone(), setup.clone(), endpoint.clone(), left.clone()) => break,
+            () = sample(left.clone()) => break,
             request = signals.next() => request,
         };
         match request {
@@ -169,7 +248,7 @@ async fn print_once(setup: Setup, endpoint: &Endpoint) -> Outcome {
     for backlog in slow.pass().await.unwrap_or_default() {
         endpoint.emit(Event::Backlog(Box::new(backlog)));
     }
-    print(&endpoint.with_exporter(|exporter, mono| exporter.text(mono)))
+    print(&endpoint.text())
 }
 
 /// Samples and listens until stopped. Waits for the database if it isn't there yet.

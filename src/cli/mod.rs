@@ -7,12 +7,14 @@ mod config;
 mod dashboard;
 mod database_url;
 mod demo;
+mod demo_fleet;
 mod doctor;
 mod drill;
 mod enqueue;
 pub mod event_loop;
 mod failures;
 mod first_contact;
+mod fleet;
 mod handler;
 mod intents;
 mod job;
@@ -22,6 +24,7 @@ mod logging;
 mod man;
 mod metrics;
 mod migrate;
+mod network;
 mod operation;
 mod password;
 mod player;
@@ -68,6 +71,8 @@ pub struct Failure {
     no_queue_in: Option<Box<Conninfo>>,
     /// Whether the database can't be reached or has no queue.
     is_wrong_place: bool,
+    /// Whether the server wants a password, or another one.
+    wants_password: bool,
     /// What to try.
     notes: Vec<String>,
 }
@@ -97,6 +102,7 @@ impl Failure {
             untrusted: None,
             no_queue_in: None,
             is_wrong_place: false,
+            wants_password: false,
             notes: Vec::new(),
         }
     }
@@ -104,7 +110,8 @@ impl Failure {
     /// The failure to open the queues of a database.
     fn of_opening(error: QueueError, conninfo: &Conninfo) -> Self {
         let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
-        Self { no_queue_in, ..Self::failed(error) }
+        let wants_password = matches!(&error, QueueError::Pg(error) if error.is_about_the_password());
+        Self { no_queue_in, wants_password, ..Self::failed(error) }
     }
 }
 
@@ -158,7 +165,8 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> Outcome {
     logging::start();
-    let Some(url) = database_url::find(&cli.connect, database_url::argument_of(&cli)) else {
+    let url = database_url::find(&cli.connect, database_url::argument_of(&cli));
+    let Some(url) = url.filter(|_| !cli.is_fleet()) else {
         return run_and_explain(cli);
     };
     // A script must not change its target.
@@ -189,6 +197,12 @@ fn run_and_explain(cli: Cli) -> Outcome {
 fn run_command(cli: Cli) -> Outcome {
     let connect = &cli.connect;
     match cli.command {
+        None if cli.fleet.is_given() => {
+            let found = dashboard::load_settings(connect, &cli.dashboard)?;
+            let selection =
+                fleet::Selection::find(connect, cli.conninfo, &cli.fleet, fleet::Purpose::Screen)?;
+            fleet::screen::run(connect, &cli.dashboard, &found, &selection)
+        }
         None => dashboard::run(connect, cli.conninfo, &cli.dashboard),
         Some(Command::Demo(args)) => demo::run(connect, &args),
         Some(Command::Config(args)) => config::run(connect, &args),
@@ -239,11 +253,24 @@ fn resolve_conninfo(
     listen: Option<String>,
 ) -> Result<Conninfo, Failure> {
     let target = settings::find_target(connect, conninfo.as_deref())?;
+    let mut conninfo = resolve_quietly(connect, target.as_ref(), conninfo, listen)?;
+    print_warnings(&conninfo.warnings);
+    password::ask_if_needed(connect, &mut conninfo)?;
+    Ok(conninfo)
+}
+
+/// Does what [`resolve_conninfo`] does, but prints nothing and asks nothing.
+fn resolve_quietly(
+    connect: &Connect,
+    target: Option<&Target>,
+    conninfo: Option<String>,
+    listen: Option<String>,
+) -> Result<Conninfo, Failure> {
     // In `Options`, `conninfo` overrides `dbname`. So `-d` overrides the positional string, and both override a target.
     let not_a_name = |text: &String| !text.starts_with('@');
     let dbname = connect.dbname.clone().filter(not_a_name);
     let conninfo = conninfo.filter(not_a_name);
-    let (dbname, conninfo) = match &target {
+    let (dbname, conninfo) = match target {
         Some(target) => (Some(target.conninfo.clone()).filter(|c| !c.is_empty()), conninfo.or(dbname)),
         None => (conninfo, dbname),
     };
@@ -253,15 +280,13 @@ fn resolve_conninfo(
         port: connect.port.clone(),
         user: connect.user.clone(),
         dbname,
-        listen: listen.or_else(|| target.as_ref().and_then(|t| t.listen.clone())),
+        listen: listen.or_else(|| target.and_then(|t| t.listen.clone())),
     };
     let mut conninfo =
         Conninfo::resolve(&options, &|name| std::env::var(name).ok()).map_err(Failure::usage)?;
-    print_warnings(&conninfo.warnings);
     conninfo.trusted.named.clone_from(&connect.trust);
-    conninfo.trusted.named.extend(target.into_iter().flat_map(|t| t.trust));
+    conninfo.trusted.named.extend(target.into_iter().flat_map(|t| t.trust.clone()));
     conninfo.trusted.remembered = trust::load_trusted_owners();
-    password::ask_if_needed(connect, &mut conninfo)?;
     Ok(conninfo)
 }
 
@@ -287,7 +312,11 @@ fn read_only_target(target: &Target) -> String {
 
 /// The profiles named by `--profile` or the target. Defaults to all known profiles, opened only if their table exists.
 fn choose_profiles(connect: &Connect, text: Option<&str>) -> Result<Vec<Profile>, Failure> {
-    let of_target = settings::find_target(connect, text)?.map(|t| t.profiles).unwrap_or_default();
+    profiles_of_target(connect, settings::find_target(connect, text)?.as_ref())
+}
+
+fn profiles_of_target(connect: &Connect, target: Option<&Target>) -> Result<Vec<Profile>, Failure> {
+    let of_target = target.map(|t| t.profiles.clone()).unwrap_or_default();
     let asked =
         if connect.profile.is_empty() && connect.table.is_empty() { &of_target } else { &connect.profile };
     let known = known_profiles(connect)?;

@@ -61,14 +61,23 @@ fn is_password_wanted(conninfo: &Conninfo) -> Result<bool, Failure> {
 }
 
 fn read_password(conninfo: &mut Conninfo) -> Outcome {
-    let password = read_hidden(&format!("Password for {}: ", conninfo.address()))
-        .map_err(|e| Failure::failed(format!("can't read the password: {e}")))?;
     // Exit with the shell's code for Ctrl-C.
-    let Some(password) = password else { std::process::exit(130) };
+    let Some(password) = read_typed(conninfo)? else { std::process::exit(130) };
     if !password.is_empty() {
         conninfo.set_password(Secret::from(password));
     }
     Ok(())
+}
+
+/// Asks for the password, and returns whether one was typed.
+pub(super) fn ask(conninfo: &mut Conninfo) -> Result<bool, Failure> {
+    let typed = read_typed(conninfo)?.filter(|password| !password.is_empty());
+    Ok(typed.map(|password| conninfo.set_password(Secret::from(password))).is_some())
+}
+
+fn read_typed(conninfo: &Conninfo) -> Result<Option<String>, Failure> {
+    read_hidden(&format!("Password for {}: ", conninfo.address()))
+        .map_err(|e| Failure::failed(format!("can't read the password: {e}")))
 }
 
 /// Reads a line without echo. Returns `None` if the user cancels. Echo is turned off before the prompt appears, because

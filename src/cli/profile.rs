@@ -268,7 +268,7 @@ async fn list_candidates(connect: &Connect) -> Outcome {
     let conninfo = resolve_conninfo(connect, None, None)?;
     let (session, profiles) = (first_contact::connect(&conninfo).await?, known_profiles(connect)?);
     let known = queue::open_all(&session, &profiles).await.unwrap_or_default();
-    let found = first_contact::find_tables(&session, &known, &profiles).await?;
+    let found = crate::sampler::unknown_tables::find_tables(&session, &known, &profiles).await?;
     let options = settings::same_database(connect, &conninfo, &conninfo.dbname);
     let mut out = String::new();
     for draft in &found.drafts {

@@ -36,6 +36,17 @@ pub(super) struct Live {
     pub dropped: u64,
 }
 
+impl Live {
+    pub(super) fn new(
+        setup: state::Setup,
+        events: Arc<EventBuffer>,
+        intents: mpsc::Sender<Intent>,
+        start: Instant,
+    ) -> Self {
+        Self { setup, events, intents, start, asleep: time_asleep(), recorder: None, dropped: 0 }
+    }
+}
+
 impl Source {
     pub(super) fn app(&self) -> App {
         match self {

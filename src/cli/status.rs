@@ -2,11 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use chrono::Utc;
 use clap::Args;
+use clap::builder::ArgPredicate;
 use tokio::time::sleep;
 
+use super::fleet::{FleetArgs, Purpose, Selection, State};
 use super::watched::Watched;
-use super::{Connect, Outcome, first_contact, print_to_reader, sampler_setup};
+use super::{Connect, Failure, Outcome, first_contact, print_to_reader, sampler_setup};
 use crate::export::report::{self, Report};
 use crate::operations::operator_name;
 use crate::text::parse_time;
@@ -14,6 +17,9 @@ use crate::{export, queue};
 
 /// How often `--watch` counts the ready jobs by type, as the dashboard does.
 const TYPES_EVERY: Duration = Duration::from_secs(3);
+
+/// How long a fleet's first output waits for its slowest member.
+const FLEET_WITHIN: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
@@ -28,12 +34,21 @@ pub struct StatusArgs {
     /// Print a sample every interval until interrupted.
     #[arg(long)]
     pub watch: bool,
-    /// Time between samples with --watch.
+    /// Time between samples with --watch. For a fleet, it's the time between outputs, and 10s unless given.
     #[arg(long, value_name = "TIME", value_parser = parse_time, default_value = "1s")]
+    #[arg(
+        default_value_if("fleet", ArgPredicate::IsPresent, "10s"),
+        default_value_if("each_database", "true", "10s")
+    )]
     pub interval: Duration,
+    #[command(flatten)]
+    pub fleet: FleetArgs,
 }
 
 pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
+    if args.fleet.is_given() {
+        return print_fleet(connect, args).await;
+    }
     let mut setup = sampler_setup(connect, args.conninfo)?;
     setup.sampling.interval = args.interval;
     let backlog_interval = setup.sampling.slow_interval;
@@ -85,5 +100,32 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
             waiting.into_iter().for_each(|backlog| watched.tracker.set_ready(backlog));
             last_types = Instant::now();
         }
+    }
+}
+
+/// Fails only if no queue at all could be read.
+async fn print_fleet(connect: &Connect, args: StatusArgs) -> Outcome {
+    let selection = Selection::find(connect, args.conninfo.clone(), &args.fleet, Purpose::Status)?;
+    let state = State::new(&selection);
+    let print = async {
+        state.settled(FLEET_WITHIN).await;
+        while print_to_reader(&fleet_text(&state, &args))? && args.watch {
+            sleep(args.interval).await;
+        }
+        Ok::<_, Failure>(())
+    };
+    state.watch_while(&selection.setup, print).await?;
+    match state.view().queues {
+        0 if !args.watch => Err(Failure::failed("no queue of the fleet could be read")),
+        _ => Ok(()),
+    }
+}
+
+fn fleet_text(state: &State, args: &StatusArgs) -> String {
+    match (args.json, args.watch) {
+        (true, true) => format!("{}\n", state.ask(export::fleet::json)),
+        (true, false) => format!("{:#}\n", state.ask(export::fleet::json)),
+        _ if args.markdown => export::fleet::markdown(&state.view(), Utc::now(), &operator_name()),
+        _ => export::fleet::text(&state.view()),
     }
 }

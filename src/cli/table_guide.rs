@@ -14,6 +14,7 @@ use crate::model::{Event, Offer, Sink, TableEvent, TableIntent, TableReading};
 use crate::postgres::{Conninfo, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Draft, Queue};
+use crate::sampler::unknown_tables::{find_tables, is_builtin};
 use crate::text::clean;
 
 pub(super) struct TableGuide {
@@ -70,7 +71,7 @@ impl TableGuide {
 
     async fn find_others(&self, open: &[Queue]) -> Result<Vec<Draft>, Failure> {
         let (session, profiles) = (self.session().await?, self.profiles.borrow().clone());
-        Ok(first_contact::find_tables(&session, open, &profiles).await?.drafts)
+        Ok(find_tables(&session, open, &profiles).await?.drafts)
     }
 
     async fn session(&self) -> Result<Session, Failure> {
@@ -166,7 +167,7 @@ impl TableGuide {
                 let profiles = self.profiles.borrow().clone();
                 let names: Vec<String> = files.iter().filter_map(|path| Some(read(path)?.name)).collect();
                 draft.choose_name(&|name| {
-                    first_contact::is_builtin(name)
+                    is_builtin(name)
                         || name != queue && profiles.iter().any(|profile| profile.name == name)
                         || names.iter().any(|other| other == name)
                         || folder.join(file_name(name)).exists()

@@ -18,9 +18,10 @@ pub(super) fn run_and_ask(mut cli: Cli) -> Outcome {
         if !can_ask {
             return outcome;
         }
-        match ask(owner, line)? {
-            Some(role) => connect.user = Some(role),
-            None => connect.trust.push(owner.owner.clone()),
+        match ask(owner, line, "quit")? {
+            Answer::Role(role) => connect.user = Some(role),
+            Answer::Trust => connect.trust.push(owner.owner.clone()),
+            Answer::Nothing => return Err(Failure::already_reported(1)),
         }
         // Running a command consumes its arguments.
         cli = Cli::read(std::env::args_os()).map_err(Failure::usage)?;
@@ -28,26 +29,34 @@ pub(super) fn run_and_ask(mut cli: Cli) -> Outcome {
     }
 }
 
-/// Returns the role to connect as instead, or `None` if the owner is trusted from now on.
-fn ask(owner: &UntrustedOwner, why: &str) -> Result<Option<String>, Failure> {
+pub(super) enum Answer {
+    /// Connect as this role instead.
+    Role(String),
+    /// The owner is trusted from now on.
+    Trust,
+    Nothing,
+}
+
+/// `otherwise` is what an empty answer does.
+pub(super) fn ask(owner: &UntrustedOwner, why: &str, otherwise: &str) -> Result<Answer, Failure> {
     let name = clean(&owner.owner);
     let question = format!(
         "pgwake: {why}.\n\n\
          Type the name of a role that only watches, to connect as that role.\n\
          Type `trust {name}` to let the code of {name} run with your rights in this database, now and later.\n\
-         Press Enter to quit: "
+         Press Enter to {otherwise}: "
     );
     let answer = ask_line(&question)?;
     if answer.is_empty() {
-        return Err(Failure::already_reported(1));
+        return Ok(Answer::Nothing);
     }
     if answer.strip_prefix("trust ").is_none_or(|typed| typed.trim() != name) {
-        return Ok(Some(answer));
+        return Ok(Answer::Role(answer));
     }
     if let Err(e) = save_trusted_owner(&owner.key()) {
         print_err(format_args!("pgwake: can't save the answer, so pgwake will ask again next time: {e}"));
     }
-    Ok(None)
+    Ok(Answer::Trust)
 }
 
 /// Name of a file in the state folder. Each line holds a server, a database and an owner.

@@ -104,6 +104,7 @@ const TARGETS: &str = r##"
 # read_only = true         # refuse everything that changes the database
 # profiles = ["jobs"]      # show only these queues
 # trust = ["shop_owner"]   # with a powerful role, also read the tables of this owner; see docs/safety.md
+# each_database = true     # with --fleet, show all databases of this server
 #
 # [targets.staging]
 # conninfo = "postgres://me@staging.example/orders?sslmode=require"

@@ -34,6 +34,7 @@ pub enum Action {
     SampleFaster,
     SampleSlower,
     NextQueue,
+    Queues,
     Table,
     Worker,
     Job(JobAction),
@@ -346,6 +347,7 @@ pub const KEYS: &[Binding] = &[
         HELP_ONLY,
         "pause or resume the producers (demo only)",
     ),
+    everywhere(Action::Queues, &[Key::Char('0')], ("all queues", 5), "show the table of all queues"),
     everywhere(Action::NextQueue, &[Key::Char('p')], ("next queue", 6), "switch to another queue"),
     everywhere(
         Action::Table,

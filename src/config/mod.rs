@@ -24,7 +24,7 @@ pub use settings::WorkerSettings;
 #[doc(hidden)]
 pub use settings::WorkerSettings as Worker;
 #[doc(hidden)]
-pub use settings::{HandlerKind, Handling, Sampling, Settings, Thresholds};
+pub use settings::{FleetSettings, HandlerKind, Handling, Sampling, Settings, Thresholds};
 #[doc(hidden)]
 pub use target::Target;
 pub(crate) use text_file::{read_all_text, read_text};

@@ -21,6 +21,7 @@ pub struct Settings {
     /// Ring the terminal's bell when an alert fires.
     pub bell: bool,
     pub sampling: Sampling,
+    pub fleet: FleetSettings,
     pub worker: WorkerSettings,
     pub handling: Handling,
     pub keys: Keymap,
@@ -40,6 +41,7 @@ impl Default for Settings {
             limits: Vec::new(),
             bell: false,
             sampling: Sampling::default(),
+            fleet: FleetSettings::default(),
             worker: WorkerSettings::default(),
             handling: Handling::default(),
             keys: Keymap::default(),
@@ -124,6 +126,20 @@ impl Default for Sampling {
             by_type: 10_000,
             budget: 0.05,
         }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FleetSettings {
+    /// Time between two looks at a database.
+    pub interval: Duration,
+    /// Sessions that the fleet may have on one server at the same time.
+    pub sessions: usize,
+}
+
+impl Default for FleetSettings {
+    fn default() -> Self {
+        Self { interval: Duration::from_secs(10), sessions: 4 }
     }
 }
 

@@ -27,6 +27,7 @@ pub(super) const SECTIONS: &[(&str, &str)] = &[
     ("thresholds", "Limits. A number beyond its limit needs attention."),
     ("alerts", "When alerts fire and end, and how they reach you."),
     ("sampling", "How pgwake looks at the database."),
+    ("fleet", "How `--fleet` looks at many databases."),
     ("worker", "Workers: the one in the dashboard, and `pgwake work`."),
 ];
 
@@ -134,6 +135,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("sampling", "slow", "Interval between the expensive queries: why jobs failed, sizes of tables.", sampling.slow_interval, interval, show_time),
     row!("sampling", "by_type", "For the backlog by type, read at most this many jobs of each state.", sampling.by_type, count, show),
     row!("sampling", "budget", "Share of the time that sampling may take. Above it, the interval gets longer.", sampling.budget, share, show),
+    row!("fleet", "interval", "Time between two looks at each database, 1s to 1h.",
+        fleet.interval, |v| time(v, "1s", "1h"), show_time),
+    row!("fleet", "sessions", "Sessions on one server at the same time, 1 to 64. An open dashboard has its own.",
+        fleet.sessions, |v| whole(v, 1, 64).map(|n| usize::try_from(n).unwrap_or(1)), show),
     row!("worker", "command", "Program and arguments to run for each job, without a shell, as in [\"./job\", \"--flag\"].", handling.command, command, show),
     row!("worker", "handler", "\"exec\" runs the command. \"noop\" and \"simulate\" do no work and are for practice.\n# \"auto\" is the same as \"exec\" if there is a command.", handling.handler, handler, show_handler),
     row!("worker", "job_timeout", "Stop a command that takes longer, or \"off\". That's a failed attempt.", handling.job_timeout, limit, show_limit),

@@ -24,6 +24,8 @@ pub struct Target {
     /// Owners whose tables pgwake reads even when it connects with a powerful role.
     pub trust: Vec<String>,
     pub has_password: bool,
+    /// In a fleet, it stands for all databases of its server.
+    pub each_database: bool,
 }
 
 impl fmt::Debug for Target {
@@ -40,7 +42,8 @@ impl fmt::Debug for Target {
 }
 
 /// Keys of a target that aren't connection options.
-const TARGET_KEYS: [&str; 7] = ["conninfo", "listen", "label", "bar", "read_only", "profiles", "trust"];
+const TARGET_KEYS: [&str; 8] =
+    ["conninfo", "listen", "label", "bar", "read_only", "profiles", "trust", "each_database"];
 
 impl Target {
     pub(super) fn read(name: &str, section: &Section, line: usize) -> Result<Self, Mistake> {
@@ -66,6 +69,7 @@ impl Target {
                 "label" => target.label = Some(word(value).map_err(wrong)?),
                 "bar" => target.bar = Some(colour(value).map_err(wrong)?),
                 "read_only" => target.read_only = switch(value).map_err(wrong)?,
+                "each_database" => target.each_database = switch(value).map_err(wrong)?,
                 "profiles" => target.profiles = words(value).map_err(wrong)?,
                 "trust" => target.trust = words(value).map_err(wrong)?,
                 _ if keyword(key).is_some() => {

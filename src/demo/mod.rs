@@ -8,6 +8,7 @@ mod cluster;
 pub mod drill;
 mod error;
 mod faults;
+mod fleet;
 mod folder;
 mod lessons;
 mod process;
@@ -30,6 +31,7 @@ use tokio::task::{JoinError, JoinHandle, spawn_blocking};
 
 pub use binaries::Binaries;
 pub use error::ServerError;
+pub(crate) use fleet::FleetDemo;
 pub use server::{Halt, Options, Server};
 pub use standby::Standby;
 

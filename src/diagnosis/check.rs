@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::figures::{FIGURES, Figure, UNATTENDED, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::nothing_starts::SHORT_LOOK;
-use super::findings::{FINDINGS, is_server_wide};
+use super::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use super::range::Range;
 use super::tracker::Tracker;
 use crate::model::{Clients, Quality, Sample, Trouble, describe_unlisted};
@@ -51,12 +51,12 @@ const REPORTS: &str = "workers' reports";
 
 /// Everything that is wrong or unknown, with its level.
 #[derive(Default)]
-struct Problems {
-    all: Vec<(Level, String)>,
+pub(super) struct Problems {
+    pub all: Vec<(Level, String)>,
     /// Reasons already reported. If a table can't be read, all its figures are unknown for the same reason.
     reasons: BTreeSet<String>,
     /// What this role can't see on a healthy queue either. The line names it, but the state doesn't change.
-    unseen: BTreeSet<&'static str>,
+    pub unseen: BTreeSet<&'static str>,
 }
 
 impl Problems {
@@ -83,18 +83,8 @@ pub(crate) fn check_listed(
     if samples.is_empty() {
         return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
     }
-    let (mut problems, mut data) = (Problems::default(), Vec::new());
-    problems.all.extend(describe_unlisted(unlisted).map(|cut| (Level::Unknown, cut)));
-    for (at, sample) in samples.iter().enumerate() {
-        check_findings(sample, at == 0, tracker, ranges, &mut problems);
-        for figure in FIGURES.iter().chain([&UNATTENDED]) {
-            let known = problems.all.len();
-            data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
-            if at > 0 && figure.is_server_wide() {
-                problems.all.truncate(known);
-            }
-        }
-    }
+    let (mut problems, data) = find_problems(samples, tracker, ranges, true);
+    problems.all.splice(0..0, describe_unlisted(unlisted).map(|cut| (Level::Unknown, cut)));
     let Problems { all: mut problems, unseen, .. } = problems;
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
@@ -103,9 +93,37 @@ pub(crate) fn check_listed(
     } else {
         problems.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(", ")
     };
+    (worst, format!("{} | {}", line(worst, &with_unseen(text, unseen)), data.join(" ")))
+}
+
+pub(super) fn with_unseen(text: String, unseen: BTreeSet<&'static str>) -> String {
     let unseen = Vec::from_iter(unseen).join(" and ");
-    let text = if unseen.is_empty() { text } else { format!("{text} (can't see {unseen})") };
-    (worst, format!("{} | {}", line(worst, &text), data.join(" ")))
+    if unseen.is_empty() { text } else { format!("{text} (can't see {unseen})") }
+}
+
+/// Judges the queues of one database, and its server if `with_server`. Also returns the performance data.
+pub(super) fn find_problems(
+    samples: &[Sample],
+    tracker: &Tracker,
+    ranges: &Ranges,
+    with_server: bool,
+) -> (Problems, Vec<String>) {
+    let (mut problems, mut data) = (Problems::default(), Vec::new());
+    for (at, sample) in samples.iter().enumerate() {
+        let is_new = |finding: &Finding| match at {
+            0 => with_server || !is_of_all_databases(finding),
+            _ => !is_server_wide(finding),
+        };
+        check_findings(sample, &is_new, tracker, ranges, &mut problems);
+        for figure in FIGURES.iter().chain([&UNATTENDED]) {
+            let known = problems.all.len();
+            data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
+            if (at > 0 || !with_server) && figure.is_server_wide() {
+                problems.all.truncate(known);
+            }
+        }
+    }
+    (problems, data)
 }
 
 /// Whether a finding or figure is unknown only because this role may not see other sessions.
@@ -121,7 +139,7 @@ fn is_about_reports(trouble: &Trouble) -> bool {
 
 fn check_findings(
     sample: &Sample,
-    is_first: bool,
+    is_wanted: &dyn Fn(&Finding) -> bool,
     tracker: &Tracker,
     ranges: &Ranges,
     problems: &mut Problems,
@@ -130,7 +148,7 @@ fn check_findings(
     if sample.workers.trouble().is_some_and(is_about_reports) {
         problems.unseen.insert(REPORTS);
     }
-    let is_new = |f: &&Finding| f.figure.is_none() && (is_first || !is_server_wide(f));
+    let is_new = |f: &&Finding| f.figure.is_none() && is_wanted(f);
     let has_own_limit =
         ranges.warning.iter().chain(&ranges.critical).any(|(name, _)| name == UNATTENDED.name)
             && (UNATTENDED.read)(sample).is_current();

@@ -46,6 +46,16 @@ fn answer(
 
 /// Reports the most serious problem or, if there is none, how well work is getting done.
 pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
+    diagnose_among(e, |_| true)
+}
+
+/// The most serious of the findings that `counts` accepts, if one of them is a problem.
+pub(super) fn worst_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
+    worst_finding(Facts { trend: e.series.trend(e.mono), ..e.facts? }, e, counts)
+}
+
+/// Does what [`diagnose`] does, with only the findings that `counts` accepts.
+pub(super) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Diagnosis {
     if let LinkState::Down { loss, since, retry_at } = e.link {
         return disconnected(e, loss, *since, *retry_at);
     }
@@ -54,7 +64,7 @@ pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
         return answer("connecting", Level::Unknown, headline, "nothing is known yet");
     };
     let facts = Facts { trend: e.series.trend(e.mono), ..facts };
-    let mut found = worst_finding(facts, e).unwrap_or_else(|| flow(facts));
+    let mut found = worst_finding(facts, e, counts).unwrap_or_else(|| flow(facts));
     let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
     let paused = match names.as_slice() {
         [] => return found,
@@ -96,7 +106,16 @@ fn disconnected(
 /// Lists findings that are bad or still firing. Higher levels come first, and within a level those that are bad now.
 /// Findings that can't be checked come last.
 pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
-    let judged = alerts.all().map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
+    problems_among(facts, alerts, |_| true)
+}
+
+fn problems_among(
+    facts: Facts<'_>,
+    alerts: &QueueAlerts,
+    counts: fn(&Finding) -> bool,
+) -> Vec<(&'static Finding, Judged)> {
+    let wanted = alerts.all().filter(|(finding, _)| counts(finding));
+    let judged = wanted.map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
     let mut found: Vec<_> = judged
         .filter(|(_, phase, judged)| judged.verdict == Verdict::Bad || phase.is_firing())
         .map(|(finding, _, judged)| (finding, judged))
@@ -111,8 +130,8 @@ pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding
     found
 }
 
-fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>) -> Option<Diagnosis> {
-    let found = problems(facts, e.alerts);
+fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
+    let found = problems_among(facts, e.alerts, counts);
     let (finding, judged) = found.first()?;
     // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
     if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {

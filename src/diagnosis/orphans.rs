@@ -58,6 +58,15 @@ impl Facts<'_> {
         (follows_heartbeat && held.expires.is_some_and(|at| at <= sample.taken_at)).then_some(Death::Silent)
     }
 
+    /// Whether a worker that's gone may hold leases, by the sums for each worker.
+    pub(crate) fn has_dead_holder(&self) -> bool {
+        self.sample.holders.value().into_iter().flatten().any(|holder| {
+            let held =
+                Held { holder: &holder.name, since: holder.oldest_since, expires: holder.next_expiry };
+            self.death(held).is_some()
+        })
+    }
+
     /// Where a job doesn't name its worker: whether a worker has died, and every live one started after the job did.
     fn has_outlived_all(&self, held: Held<'_>) -> bool {
         let (Some(workers), Some(since)) = (self.library_workers(), held.since) else { return false };

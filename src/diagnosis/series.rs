@@ -172,6 +172,10 @@ impl Series {
         self.of_table = sample.table_rates();
     }
 
+    pub(super) fn forget_before(&mut self, at: Duration) {
+        self.points.retain(|p| p.at >= at);
+    }
+
     pub fn forget_after(&mut self, at: Duration) {
         self.points.retain(|p| p.at <= at);
         self.of_table = None;

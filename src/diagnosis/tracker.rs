@@ -11,6 +11,8 @@ use super::series::{Curve, Series};
 use crate::config::Thresholds;
 use crate::model::{Backlog, LastHour, LinkState, QueueFacts, Sample};
 
+const BRIEF: Duration = Duration::from_secs(120);
+
 /// Alerts, rates and backlogs of several queues since the first sample.
 #[derive(Clone, Debug, Default)]
 pub struct Tracker {
@@ -18,12 +20,19 @@ pub struct Tracker {
     fallback_s: f64,
     queues: HashMap<String, (QueueAlerts, Series)>,
     backlogs: HashMap<String, Backlog>,
+    /// Whether only the last minutes of each series are kept.
+    is_brief: bool,
 }
 
 impl Tracker {
     /// `fallback_s` is the fallback interval of the workers, in seconds.
     pub fn new(limits: Thresholds, fallback_s: f64) -> Self {
-        Self { limits, fallback_s, queues: HashMap::new(), backlogs: HashMap::new() }
+        Self { limits, fallback_s, ..Self::default() }
+    }
+
+    /// A tracker for one of hundreds of databases. It keeps only what the rates need.
+    pub(crate) fn brief(limits: Thresholds, fallback_s: f64) -> Self {
+        Self { is_brief: true, ..Self::new(limits, fallback_s) }
     }
 
     /// Updates a queue's alerts with its next sample. `heard` is the wake-ups per second since the previous sample, or
@@ -31,6 +40,10 @@ impl Tracker {
     pub fn observe(&mut self, sample: &Sample, heard: Option<f64>) -> Vec<Change> {
         let queue = self.queues.entry(sample.queue.clone()).or_default();
         queue.1.push(sample, heard, since_1970(sample));
+        if self.is_brief {
+            let three_samples = Duration::from_millis(sample.cost.effective_ms) * 3;
+            queue.1.forget_before(since_1970(sample).saturating_sub(BRIEF.max(three_samples)));
+        }
         let mut alerts = std::mem::take(&mut queue.0);
         let changes = alerts.observe(self.facts(sample));
         self.queues.entry(sample.queue.clone()).or_default().0 = alerts;
@@ -82,12 +95,21 @@ impl Tracker {
         self.queues.get(queue).into_iter().flat_map(|(alerts, _)| alerts.all())
     }
 
+    /// Replaces the backlogs of all queues.
+    pub(crate) fn set_backlogs(&mut self, backlogs: Vec<Backlog>) {
+        self.backlogs = backlogs.into_iter().map(|backlog| (backlog.queue.clone(), backlog)).collect();
+    }
+
     pub fn diagnose(&self, sample: &Sample) -> Diagnosis {
+        self.with_inputs(sample, diagnose)
+    }
+
+    pub(super) fn with_inputs<T>(&self, sample: &Sample, judge: impl FnOnce(&Inputs<'_>) -> T) -> T {
         let none = (QueueAlerts::default(), Series::default());
         let (alerts, series) = self.queues.get(&sample.queue).unwrap_or(&none);
         let link = LinkState::Up;
         let facts = Some(self.facts(sample));
-        diagnose(&Inputs { facts, alerts, series, link: &link, mono: since_1970(sample) })
+        judge(&Inputs { facts, alerts, series, link: &link, mono: since_1970(sample) })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Output for people and programs outside the screen: text, JSON, the worker's log, and metrics over HTTP.
 
 pub mod doctor;
+pub(crate) mod fleet;
 pub(crate) mod happenings;
 pub mod http;
 mod json;

@@ -45,7 +45,7 @@ pub(crate) struct Entry {
 }
 
 /// Text from the database, as a code span, so that no chat takes it for a link, a mention or markup.
-fn quoted(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     format!("`{}`", without_credentials(text).replace('`', "'").replace('\n', " "))
 }
 

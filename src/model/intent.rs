@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, JobQuery, Lesson, Operation, Preview, TableIntent, text_enum};
+use super::{Fault, JobQuery, Lesson, Operation, Place, Preview, TableIntent, text_enum};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Intent {
@@ -42,9 +42,13 @@ pub enum Intent {
     Show {
         queue: Option<String>,
     },
+    /// Say how many of the leases the screen needs.
+    Leases(LeaseDetail),
     /// Read the configuration file again, which may name a handler by now.
     FindHandler,
     Table(TableIntent),
+    /// In a fleet: open the dashboard of a member, or stop opening it.
+    Open(Option<Place>),
     Fault(Fault),
     /// Run a demo lesson. `None` ends the lesson and resumes the producers.
     Lesson(Option<Lesson>),
@@ -62,6 +66,20 @@ pub enum Intent {
     Alarm,
     /// Only in a replay.
     Play(Play),
+}
+
+/// How many leases are listed if a queue has thousands.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LeaseDetail {
+    /// As many as findings need.
+    #[default]
+    Few,
+    FirstPages,
+    All,
+}
+
+impl LeaseDetail {
+    pub(crate) const FIRST_PAGES: usize = 200;
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -12,6 +12,7 @@ mod doctor;
 mod event;
 mod evidence;
 mod fault;
+mod fleet;
 mod intent;
 mod last_hour;
 mod lease;
@@ -45,6 +46,8 @@ pub use event::*;
 pub use evidence::*;
 #[doc(hidden)]
 pub use fault::*;
+#[doc(hidden)]
+pub use fleet::*;
 #[doc(hidden)]
 pub use intent::*;
 #[doc(hidden)]

@@ -174,6 +174,12 @@ impl Sample {
         attempts.current().filter(|_| is_fresh)?.rates()
     }
 
+    /// Whether `leases` has every lease that `holders` sums up. Of thousands, a dashboard lists only some.
+    pub(crate) fn has_all_leases(&self) -> bool {
+        let held: u64 = self.holders.value().into_iter().flatten().map(|holder| holder.held).sum();
+        self.leases.value().is_none_or(|leases| leases.len() as u64 >= held)
+    }
+
     /// The number of live workers, by the library's heartbeats or else by pgwake's.
     pub(crate) fn workers_alive(&self) -> Reading<usize> {
         let at = self.taken_at;

@@ -74,6 +74,12 @@ pub enum Error {
 }
 
 impl Error {
+    /// Whether the server wants a password, or another one.
+    pub(crate) fn is_about_the_password(&self) -> bool {
+        matches!(self, Self::Connect { needs_password: true, .. })
+            || self.details().sqlstate.as_deref() == Some(sqlstate::INVALID_PASSWORD)
+    }
+
     pub fn details(&self) -> ErrorDetails {
         match self {
             Self::Connect { loss, .. } | Self::Statement(loss) => loss.clone(),

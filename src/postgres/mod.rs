@@ -50,3 +50,5 @@ pub(crate) fn random_u64() -> u64 {
     use std::hash::{BuildHasher, RandomState};
     RandomState::new().hash_one(std::process::id())
 }
+
+pub(crate) use owner_check::Checked;

@@ -121,11 +121,35 @@ const CHANGED: &str = "the table was replaced, or its owner or triggers changed"
 /// a changed role membership.
 const CHECK_AGAIN_AFTER: Duration = Duration::from_secs(60);
 
+/// Time after which the server parses a statement again. Until then, its relations and all they depend on are checked.
+const PARSE_AGAIN_AFTER: Duration = Duration::from_secs(600);
+/// Up to this many objects are checked again in one lookup.
+const CHECKED_TOGETHER: usize = 64;
+
+/// The relations that a statement uses.
+#[derive(Clone, Debug)]
+struct Parsed {
+    /// Their rows of `asked`, see [`OBJECTS`].
+    asked: Vec<String>,
+    names: Vec<String>,
+    at: Instant,
+}
+
+impl Parsed {
+    fn is_about(&self, objects: &[Object]) -> bool {
+        self.names.iter().eq(objects.iter().map(|object| &object.relation))
+    }
+}
+
+/// What a session has checked, for the next session of the same role in the same database.
+pub(crate) struct Checked(Option<Box<OwnerCheck>>);
+
 /// Checks the owners of everything that a session of a powerful role reads.
 #[derive(Debug, Default)]
 pub(super) struct OwnerCheck {
     trusted: TrustedOwners,
     approvals: Mutex<Approvals>,
+    parsed: Mutex<HashMap<String, Parsed>>,
     /// Held during a catalog lookup. Requests that arrive meanwhile collect in [`Approvals::wanted`] and are batched
     /// into the next lookup, because planning that query takes longer than running it.
     turn: sync::Mutex<()>,
@@ -249,38 +273,18 @@ impl Session {
             let mut approvals = check.approvals.lock();
             let now = Instant::now();
             if approvals.valid_until <= Some(now) {
-                let (valid_until, wanted) =
+                let (valid_until, mut wanted) =
                     (Some(now + CHECK_AGAIN_AFTER), std::mem::take(&mut approvals.wanted));
+                if approvals.objects.len() <= CHECKED_TOGETHER {
+                    wanted.extend(approvals.objects.keys().cloned());
+                }
                 *approvals = Approvals { valid_until, wanted, ..Approvals::default() };
             }
             if let Some(guard) = approvals.guards.get(sql) {
                 return Ok(guard.clone());
             }
         }
-        let name = unique_name();
-        let parse = format!("prepare {name}{} as {sql}; deallocate {name}", in_parentheses(types));
-        let read = format!("{}{parse}; {LOCKED_RELATIONS}", self.settings.set_local());
-        let locked = self.query_simple(&read).await?;
-        if locked.len() > 1000 {
-            return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
-        }
-        // look relations up by OID, because a name may refer to another relation by now
-        let asked: Vec<String> = locked
-            .iter()
-            .map(|row| asked_row("pg_class", row.cell(0).unwrap_or_default(), row.is_true(1)))
-            .collect();
-        let names: Vec<String> = locked.iter().map(|row| name_of(row, 2)).collect();
-        let is_renamed =
-            |objects: &[Object]| !names.iter().eq(objects.iter().map(|object| &object.relation));
-        let mut objects = self.find_objects(check, &asked, false).await?;
-        if is_renamed(&objects) {
-            // The cached lookup may still have the old name.
-            objects = self.find_objects(check, &asked, true).await?;
-        }
-        if is_renamed(&objects) {
-            // A relation was renamed after the statement was parsed, so the old name may now refer to another relation.
-            return Err(refusal(CHANGED));
-        }
+        let mut objects = self.find_used_objects(check, sql, types).await?;
         // relations that the statement names come first, because an error shows the first one
         objects.sort_by_key(|object| !sql.contains(&object.relation));
         for object in &objects {
@@ -291,8 +295,71 @@ impl Session {
         Ok(guard)
     }
 
+    async fn find_used_objects(
+        &self,
+        check: &OwnerCheck,
+        sql: &str,
+        types: &[&str],
+    ) -> Result<Vec<Object>, Error> {
+        let known = check.parsed.lock().get(sql).cloned();
+        if let Some(known) = known.filter(|known| known.at.elapsed() < PARSE_AGAIN_AFTER) {
+            let objects = self.find_objects(check, &known.asked, false).await?;
+            if known.is_about(&objects) {
+                return Ok(objects);
+            }
+        }
+        let parsed = self.parse(sql, types).await?;
+        let mut objects = self.find_objects(check, &parsed.asked, false).await?;
+        if !parsed.is_about(&objects) {
+            // The cached lookup may still have the old name.
+            objects = self.find_objects(check, &parsed.asked, true).await?;
+        }
+        if !parsed.is_about(&objects) {
+            // A relation was renamed after the statement was parsed, so the old name may now refer to another relation.
+            return Err(refusal(CHANGED));
+        }
+        let mut all = check.parsed.lock();
+        if all.len().is_power_of_two() {
+            all.retain(|_, known| known.at.elapsed() < PARSE_AGAIN_AFTER);
+        }
+        all.insert(sql.to_owned(), parsed);
+        Ok(objects)
+    }
+
+    async fn parse(&self, sql: &str, types: &[&str]) -> Result<Parsed, Error> {
+        let name = unique_name();
+        let parse = format!("prepare {name}{} as {sql}; deallocate {name}", in_parentheses(types));
+        let read = format!("{}{parse}; {LOCKED_RELATIONS}", self.settings.set_local());
+        let locked = self.query_simple(&read).await?;
+        if locked.len() > 1000 {
+            return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
+        }
+        // look relations up by OID, because a name may refer to another relation by now
+        let asked = |row: &TextRow| asked_row("pg_class", row.cell(0).unwrap_or_default(), row.is_true(1));
+        let names = locked.iter().map(|row| name_of(row, 2)).collect();
+        Ok(Parsed { asked: locked.iter().map(asked).collect(), names, at: Instant::now() })
+    }
+
+    /// Ends the session as [`Session::close`] does, and returns what it has checked.
+    pub(crate) async fn close_and_remember(mut self) -> Checked {
+        let checked = Checked(self.owner_check.take());
+        self.close().await;
+        checked
+    }
+
+    /// Takes over the checks of an earlier session. The caller must make sure that it's the same database, or else
+    /// call [`Session::forget_approvals`] before it reads a table.
+    pub(crate) fn remember(&mut self, Checked(earlier): Checked) {
+        if let Some((own, earlier)) = self.owner_check.as_mut().zip(earlier)
+            && own.trusted == earlier.trusted
+        {
+            *own = earlier;
+        }
+    }
+
     pub fn forget_approvals(&self) {
         if let Some(check) = &self.owner_check {
+            check.parsed.lock().clear();
             check.approvals.lock().valid_until = Some(Instant::now());
         }
     }
@@ -392,6 +459,7 @@ impl Session {
             }
             // Evict untrusted objects from the cache, so that the next attempt notices a new owner.
             check.approvals.lock().objects.retain(|_, object| object.untrusted_owners.is_empty());
+            check.parsed.lock().clear();
             let mut refused = refused.lock();
             refused.entry(owner.to_owned()).or_insert_with(|| untrusted.clone());
             return Err(Error::Untrusted(untrusted));

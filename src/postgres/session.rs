@@ -36,6 +36,8 @@ text_enum! {
         /// Action that a person asked for in the dashboard.
         Operator = "operator",
         Command = "command",
+        /// Reads the summary of one database of a fleet.
+        Fleet = "fleet",
     }
 }
 
@@ -123,8 +125,10 @@ impl Session {
         let mut all = SETTINGS.to_vec();
         all.push(("pgwake.usual_path", &usual_path));
         match purpose {
-            Purpose::Stats if self.is_behind_pooler() => all.push(("transaction_read_only", "on")),
-            Purpose::Stats => all.push(("default_transaction_read_only", "on")),
+            Purpose::Stats | Purpose::Fleet if self.is_behind_pooler() => {
+                all.push(("transaction_read_only", "on"))
+            }
+            Purpose::Stats | Purpose::Fleet => all.push(("default_transaction_read_only", "on")),
             // A person is waiting, so report a locked row quickly. The statement timeout is shorter than pgwake's own
             // deadline (10 s), so the server cancels first.
             Purpose::Operator => all.extend([("lock_timeout", "'500ms'"), ("statement_timeout", "'8s'")]),
@@ -180,14 +184,18 @@ impl Session {
     /// server refuses it, the session ends, or the deadline passes.
     pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let begin = self.approve(sql, &types).await?.to_sql();
+        let guard = self.approve(sql, &types).await?;
         let run = async {
             // Prepare first, because the statement must be pipelined directly after `begin`.
             let plan = self.plan(sql, params).await?;
-            let rows = if self.is_behind_pooler() || !begin.is_empty() {
-                self.run_in_transaction(&begin, sql, plan.as_ref(), params).await
-            } else {
-                self.send(sql, plan.as_ref(), params).await
+            let check = guard.check();
+            let rows = match &check {
+                None if !self.is_behind_pooler() => self.send(sql, plan.as_ref(), params).await,
+                Some(check) if plan.is_some() => {
+                    let check = self.plan(check, &[]).await?;
+                    self.run_in_transaction(&guard.locks, check.as_ref(), sql, plan.as_ref(), params).await
+                }
+                _ => self.run_in_transaction(&guard.to_sql(), None, sql, plan.as_ref(), params).await,
             };
             let is_limit = |e: &tokio_postgres::Error| {
                 let code = e.code().map(SqlState::code);
@@ -207,8 +215,17 @@ impl Session {
     /// From now on, prepares each statement once and reuses its plan. Meant for sessions that repeat the same few
     /// statements. Has no effect behind a pooler.
     pub async fn plan_once(&mut self) -> Result<(), Error> {
+        self.keep_statements("force_generic_plan").await
+    }
+
+    /// From now on, sends the text of each statement only once, but plans it for its values each time.
+    pub(crate) async fn send_once(&mut self) -> Result<(), Error> {
+        self.keep_statements("force_custom_plan").await
+    }
+
+    async fn keep_statements(&mut self, plan_cache_mode: &str) -> Result<(), Error> {
         if !self.is_behind_pooler() {
-            self.set(&[("plan_cache_mode", "force_generic_plan")]).await?;
+            self.set(&[("plan_cache_mode", plan_cache_mode)]).await?;
             self.plans = Some(Mutex::default());
         }
         Ok(())

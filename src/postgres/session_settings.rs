@@ -96,22 +96,31 @@ impl Session {
         Ok(())
     }
 
-    /// Runs `setup_sql` and a statement in one transaction and one round trip, and leaves nothing behind on the backend.
+    /// Runs `setup_sql`, `check` and a statement in one transaction and one round trip, and leaves nothing behind on the backend.
     pub(super) async fn run_in_transaction(
         &self,
         setup_sql: &str,
+        check: Option<&Statement>,
         sql: &str,
         plan: Option<&Statement>,
         params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
         let begin = format!("begin; {}{setup_sql}", self.settings.set_local());
-        let (begun, rows, ended) = tokio::join!(
+        let check = async {
+            match check {
+                Some(check) => self.client.execute(check, &[]).await.map(drop),
+                None => Ok(()),
+            }
+        };
+        let (begun, checked, rows, ended) = tokio::join!(
             biased;
             self.client.batch_execute(&begin),
+            check,
             self.send(sql, plan, params),
             self.client.batch_execute("commit")
         );
         begun?;
+        checked?;
         let rows = rows?;
         ended.map(|()| rows)
     }

@@ -1,5 +1,7 @@
 //! Chooses how a queue's activity is read: the first statement of each kind that works here and has its index.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use super::Queue;
@@ -14,7 +16,7 @@ pub(super) const ROWS: i64 = 1_000;
 /// For each kind, the statement or why there's none. `Ok(None)`: the queue has no such thing.
 #[derive(Clone, Debug)]
 pub(crate) struct ActivityPlan {
-    pub(super) history: Choice<HistorySource>,
+    pub(super) history: Choice<Arc<HistorySource>>,
     /// Why a better source of attempts was passed over.
     pub(super) better_history: Option<String>,
     pub(super) held_back: Choice<HeldBackSource>,

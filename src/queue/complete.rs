@@ -48,7 +48,7 @@ async fn complete_layout(
     mut layout: Layout,
 ) -> Result<Completed, Error> {
     // A worker and a producer use the zone that the profile names, or else their own, as they always have.
-    let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Operator);
+    let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
     let mut completed = Completed::default();
     name_state_column(&mut layout, shape);
     if !layout.states.is_empty() && !layout.has(Role::Status) {

@@ -16,6 +16,13 @@ pub async fn create_database(session: &Session, name: &str) -> Result<(), Error>
     session.batch(&format!("create database {}", quote_ident(name)), CREATE_WITHIN).await
 }
 
+/// No session may stay in `template`.
+pub(crate) async fn copy_database(session: &Session, template: &str, name: &str) -> Result<(), Error> {
+    session.batch("set statement_timeout = '60s'", DEADLINE).await?;
+    let copy = format!("create database {} template {}", quote_ident(name), quote_ident(template));
+    session.batch(&copy, CREATE_WITHIN).await
+}
+
 /// Keeps other roles out.
 pub(crate) async fn close_database(session: &Session, name: &str) -> Result<(), Error> {
     session.batch(&format!("revoke all on database {} from public", quote_ident(name)), DEADLINE).await

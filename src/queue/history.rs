@@ -52,7 +52,7 @@ struct TablePoint {
 }
 
 /// The place of a server and its queue tables in their history. Parts that couldn't be read are missing.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct HistoryPoint {
     server: Option<Result<ServerPoint, Error>>,
     tables: HashMap<String, TablePoint>,

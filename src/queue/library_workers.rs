@@ -27,7 +27,7 @@ from (
         from pg_stat_activity
         where datname = current_database() and pid <> pg_backend_pid() and usesysid is not null
           and coalesce(backend_type, 'client backend') = 'client backend'
-          and application_name !~ '/(stats|listen|prune|operator|command)( |$)') a
+          and application_name !~ '/(stats|fleet|listen|prune|operator|command)( |$)') a
 ) s";
 
 impl Queue {

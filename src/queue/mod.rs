@@ -7,6 +7,7 @@ mod activity;
 mod activity_plan;
 mod attempts;
 mod audit_trail;
+mod catalog_stamp;
 mod causes;
 mod check_plans;
 mod claim;
@@ -24,6 +25,7 @@ mod job_actions;
 mod job_log;
 mod last_hour;
 mod later_types;
+mod lease_summary;
 mod library_workers;
 mod listing;
 mod lost_claims;
@@ -53,6 +55,7 @@ use std::sync::Arc;
 
 pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
+pub(crate) use catalog_stamp::CatalogStamp;
 #[doc(hidden)]
 pub use check_plans::CheckedStatement;
 pub use claim::Job;
@@ -71,6 +74,7 @@ pub(crate) use history::{HistoryPoint, HistoryWatch};
 #[doc(hidden)]
 pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub(crate) use job_actions::{Exceptions, by_case};
+pub(crate) use lease_summary::LeaseSummary;
 pub(crate) use listing::Listing;
 #[doc(hidden)]
 pub use lost_claims::LostClaim;
@@ -250,6 +254,24 @@ impl Queue {
             is_guessed: p.is_guessed(),
             is_channel_assumed: self.inner.completed.is_channel_assumed,
         }
+    }
+
+    /// Whether only a change in the catalog can change how it's read. Channels and time zones may show in the rows.
+    pub(crate) fn is_settled(&self) -> bool {
+        let Inner { library, completed, missing, .. } = &*self.inner;
+        library.channels_sql.is_none()
+            && !completed.is_channel_assumed
+            && !missing.has(Part::Oldest)
+            && !missing.has(Part::Expired)
+    }
+
+    /// Whether both read their tables in the same way, so that one can stand for both in two databases.
+    pub(crate) fn reads_like(&self, other: &Self) -> bool {
+        let (a, b) = (&*self.inner, &*other.inner);
+        (&a.profile, &a.sequence, &a.missing, &a.pauses) == (&b.profile, &b.sequence, &b.missing, &b.pauses)
+            && a.library == b.library
+            && self.facts() == other.facts()
+            && self.all_statements() == other.all_statements()
     }
 
     /// Whether a table is this queue's own, or another one of its library.

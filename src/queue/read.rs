@@ -76,14 +76,16 @@ impl Queue {
 
     /// Reads at most `limit` leases, the earliest expiry first.
     pub async fn leases(&self, session: &Session, limit: i64) -> Result<Vec<Lease>, Error> {
-        self.ensure_shown(Part::Leases)?;
-        if self.inner.sql.leases.is_empty() {
-            return Err(Error::NotApplicable("this table has no leases".to_owned()));
-        }
-        let sql = &self.inner.sql.leases;
+        let sql = self.leases_sql()?;
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
         let rows = session.query(sql, used_params(sql, &params)).await?;
         rows.iter().map(lease).collect()
+    }
+
+    pub(super) fn leases_sql(&self) -> Result<&str, Error> {
+        self.ensure_shown(Part::Leases)?;
+        let sql = Some(self.inner.sql.leases.as_str()).filter(|sql| !sql.is_empty());
+        sql.ok_or_else(|| Error::NotApplicable("this table has no leases".to_owned()))
     }
 
     /// A number that grows with each new job: the last value of the id's sequence. For another library's table without
@@ -109,7 +111,7 @@ impl Queue {
     }
 }
 
-fn lease(row: &Row) -> Result<Lease, Error> {
+pub(super) fn lease(row: &Row) -> Result<Lease, Error> {
     let text = |i: usize| Ok::<_, Error>(row.clean_text(i)?.unwrap_or_default());
     Ok(Lease {
         id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),

@@ -35,6 +35,8 @@ struct Watch {
     /// The server's time for the last read of the whole batch.
     took_ms: f64,
     last: Activity,
+    /// The counts at the last read and its time, unless jobs have come or waited since.
+    still: Option<(StillCounts, Instant)>,
     pace: PaceWatch,
 }
 
@@ -47,6 +49,8 @@ pub(super) struct Context<'a> {
     pub is_standby: bool,
     /// With hundreds of queues, those in which nothing waits or runs are left out.
     pub is_one_of_many: bool,
+    /// Whether no screen shows these queues. Those in which nothing moves are then read rarely.
+    pub is_unseen: bool,
 }
 
 #[derive(Default)]
@@ -71,8 +75,15 @@ impl ActivityWatch {
         let mut watches: Vec<Watch> =
             queues.iter().map(|queue| self.0.remove(queue.name()).unwrap_or_default()).collect();
         let now = Instant::now();
+        for (watch, (queue, sample)) in watches.iter_mut().zip(queues.iter().zip(samples.iter())) {
+            let has_arrivals = sample.flow.arrived.current() != Some(&0.0);
+            watch.still.take_if(|(counts, _)| has_arrivals || still_counts(queue, sample) != Some(*counts));
+        }
         let is_due = |watch: &Watch, sample: &Sample| {
-            watch.read_again_at.is_none_or(|at| at <= now) && !(context.is_one_of_many && is_calm(sample))
+            let rests = context.is_unseen && watch.still.is_some_and(|(_, at)| now - at < AT_LEAST_EVERY);
+            watch.read_again_at.is_none_or(|at| at <= now)
+                && !rests
+                && !(context.is_one_of_many && is_calm(sample))
         };
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
@@ -106,6 +117,8 @@ impl Watch {
         let read = async {
             if is_due {
                 self.last = self.read(context, queue, sample).await;
+                let is_read = self.last.attempts.is_current() || self.last.attempts.is_unread();
+                self.still = still_counts(queue, sample).filter(|_| is_read).zip(Some(Instant::now()));
             } else if context.is_one_of_many && is_calm(sample) {
                 self.last = Activity::default();
             }
@@ -195,6 +208,18 @@ fn optional<T>(answer: Result<Option<T>, Error>, at: DateTime<Utc>) -> Reading<T
         )),
         Err(e) => Reading::unknown(e.trouble()),
     }
+}
+
+/// Scheduled and failed jobs.
+type StillCounts = [Option<u64>; 2];
+
+/// `None` if jobs wait or run, or if scheduled ones may become overdue without a change in the counts.
+fn still_counts(queue: &Queue, sample: &Sample) -> Option<StillCounts> {
+    let counts = &sample.counts;
+    let moved = Some(&counts.scheduled).filter(|_| queue.ways().mover.is_some());
+    let mut active = [&counts.ready, &counts.running].into_iter().chain(&counts.blocked).chain(moved);
+    let is_still = active.all(|count| count.current() == Some(&0));
+    is_still.then(|| [&counts.scheduled, &counts.failed].map(|count| count.current().copied()))
 }
 
 /// Whether no job has failed, runs, is scheduled or has waited.

@@ -1,4 +1,4 @@
-//! Fast pass: reads all figures that change every second, in one round trip, or two if there are locks to explain.
+//! Fast pass: reads all figures that change every second, in one round trip, or two if there are locks or new jobs.
 //! A failed statement only makes its own figure unknown.
 
 use std::collections::{HashMap, VecDeque};
@@ -8,21 +8,25 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::ask_queue::{EmptyStates, QueueAnswers, QueueQuestions, ask_queue};
+use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
 use super::leases::{MissingWorkers, group_by_holder};
-use super::locks::{self, LockSummary};
+use super::long_lists::{KnownLists, Lists, LongLists};
 use super::low_mark::{Found, LowMark};
 use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
-use super::server_figures::{self, Clock, Connections};
+use super::reading::{only_if, reading};
+use super::server_figures::{self, Clock};
 use super::standby;
-use super::vacuum_blockers::{CATALOGS_ONLY, find_vacuum_blockers};
+use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
+use crate::diagnosis::Facts;
 use crate::model::{
-    Cost, Counts, Evidence, JobState, Lease, LockedRows, NotifyLock, Pause, Quality, Reading, Sample,
-    Session as Listed, TableLock, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals, WorkerRow,
+    Cost, Counts, Evidence, JobState, LockedRows, Quality, Reading, Sample, Trouble, VacuumBlocker,
+    VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
-use crate::queue::{self, CappedCounts, Claimable, HistoryPoint, HistoryWatch, Part, Queue};
+use crate::queue::{CappedCounts, HistoryPoint, HistoryWatch, Part, Queue};
 
 #[derive(Default)]
 pub(super) struct History {
@@ -32,6 +36,7 @@ pub(super) struct History {
     counts: Vec<JobCounts>,
     pub(super) last: Option<Sample>,
     low_mark: LowMark,
+    long_lists: LongLists,
     /// For each pass in the last [`IDLE_PERIOD`], whether jobs were waiting although none was running.
     idle_waits: VecDeque<(DateTime<Utc>, bool)>,
     usage: VecDeque<(DateTime<Utc>, f64)>,
@@ -43,7 +48,6 @@ const IDLE_PERIOD: TimeDelta = TimeDelta::seconds(15);
 const CLAIMED_WITHIN: f64 = 0.3;
 /// Limit for counts while dead rows slow down reading.
 const SLOW_CAP: i64 = 1_000;
-const MAX_LOCK_CHECKS: i64 = 20;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
@@ -61,177 +65,89 @@ pub(super) struct Rewinds {
 
 pub(super) type Histories = HashMap<String, History>;
 
-struct QueueAnswers {
-    counts: Result<CappedCounts, Error>,
-    oldest: Result<(Option<f64>, Duration), Error>,
-    next: Result<Option<f64>, Error>,
-    leases: Result<Vec<Lease>, Error>,
-    arrived: Result<Option<i64>, Error>,
-    workers: Result<Vec<WorkerRow>, Error>,
-    locked: Option<Result<LockedRows, Error>>,
-    pauses: Result<Vec<Pause>, Error>,
-    /// Read only while something is paused.
-    claimable: Option<Result<Claimable, Error>>,
+/// What a pass reads.
+#[derive(Clone, Copy)]
+pub(super) struct Pass<'a> {
+    pub sampling: &'a Sampling,
+    pub thresholds: &'a Thresholds,
+    pub number: u64,
+    /// Among many queues, row locks are only checked once jobs are seen to wait.
+    pub is_one_of_many: bool,
+    /// Whether to check that the tables and the server haven't gone back in time.
+    pub checks_history: bool,
+    /// The number of leases that a screen needs, if there are thousands. `None`: all.
+    pub first_leases: Option<i64>,
+    /// In a fleet: the server's figures, and the name of this database. Such a pass doesn't follow other sessions.
+    pub shared: Option<(&'a SharedFigures, &'a str)>,
 }
 
-struct ServerAnswers {
-    clock: Clock,
-    usage: Reading<f64>,
-    connections: Reading<Connections>,
-    lock: Reading<NotifyLock>,
-    sessions: Reading<Vec<Listed>>,
-    backends: Reading<Vec<(String, i32)>>,
-    /// One entry for each queue.
-    tables: Reading<Vec<Vec<TableLock>>>,
-    /// One entry for each queue.
-    row_security: Reading<Vec<bool>>,
-    /// Queried only if a queue is slow to read, and not in every pass.
-    blockers: Option<Reading<Vec<VacuumBlocker>>>,
-    /// Server time of the second round trip, which reads the lock details.
-    locks_ms: f64,
-}
-
-async fn ask_queue(
-    session: &Session,
-    queue: &Queue,
-    sampling: &Sampling,
-    check_locks: bool,
-    is_paused: bool,
-) -> QueueAnswers {
-    let claimable =
-        async { if is_paused { Some(queue.claimable(session, sampling.cap).await) } else { None } };
-    let locked =
-        async { if check_locks { Some(queue.locked_rows(session, MAX_LOCK_CHECKS).await) } else { None } };
-    let workers = async {
-        match queue.profile().library_name() {
-            Some(library) => Err(Error::NotApplicable(format!("not reported by {library}"))),
-            None => queue::workers(session, queue.name()).await,
+impl History {
+    fn questions(&self, queue: &Queue, pass: Pass<'_>) -> QueueQuestions {
+        let (last, is_slow) = (self.last.as_ref(), self.low_mark.is_slow());
+        let cap = if is_slow { pass.sampling.cap.min(SLOW_CAP) } else { pass.sampling.cap };
+        QueueQuestions {
+            sampling: Sampling { cap, ..*pass.sampling },
+            checks_locks: last.map_or(!pass.is_one_of_many, needs_lock_check),
+            is_paused: queue.pauses_table().is_some()
+                && last.is_none_or(|s| s.pauses.value().is_some_and(|all| !all.is_empty())),
+            empty: last.filter(|_| !is_slow).map(EmptyStates::of).unwrap_or_default(),
+            lists: self.long_lists.choose(last, pass.first_leases),
         }
-    };
-    // Keep `counts` and `arrived` together: done = arrived - counted, so a job added between them would count as done.
-    let (counts, arrived, oldest, next, leases, workers, locked, pauses, claimable) = join!(
-        queue.counts(session, sampling.cap),
-        queue.arrived(session),
-        queue.oldest_ready(session),
-        queue.next_scheduled(session),
-        queue.leases(session, sampling.leases),
-        workers,
-        locked,
-        queue.pauses(session),
-        claimable,
-    );
-    QueueAnswers { counts, oldest, next, leases, arrived, workers, locked, pauses, claimable }
-}
-
-async fn ask_server(
-    session: &Session,
-    queues: &[Queue],
-    long_transaction: Duration,
-    probe_timeout: Duration,
-    needs_blockers: bool,
-    lockers: &[i32],
-) -> Result<ServerAnswers, Error> {
-    let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
-    let (clock, usage, connections, summary, sessions, backends, blockers) = join!(
-        server_figures::clock(session),
-        server_figures::queue_usage(session),
-        server_figures::connections(session),
-        locks::summarize_locks(session, &relations),
-        locks::list_sessions(session, long_transaction, lockers, false),
-        server_figures::backends(session),
-        async { if needs_blockers { Some(find_vacuum_blockers(session).await) } else { None } },
-    );
-    let clock = clock?;
-    let now = clock.now;
-    let summary = reading(summary, now);
-    let mut answers = ServerAnswers {
-        clock,
-        usage: reading(usage, now),
-        connections: reading(connections, now),
-        lock: summary.map(|_| NotifyLock::default()),
-        sessions: reading(sessions, now),
-        backends: reading(backends, now),
-        tables: summary.map(|_| vec![Vec::new(); relations.len()]),
-        row_security: summary.map(|summary| summary.row_security.clone()),
-        blockers: blockers.map(|blockers| reading(blockers, now)),
-        locks_ms: 0.0,
-    };
-    // The second round trip is only needed if a session holds or waits for a relevant lock.
-    if let Some(summary) = summary.value().filter(|s| s.notify || s.waits || s.tables) {
-        let ask = ask_locks(session, &relations, long_transaction, lockers, summary, &mut answers);
-        answers.locks_ms = server_figures::measure(session, probe_timeout, ask).await.1;
     }
-    Ok(answers)
-}
 
-async fn ask_locks(
-    session: &Session,
-    relations: &[String],
-    long_transaction: Duration,
-    lockers: &[i32],
-    summary: &LockSummary,
-    ServerAnswers { clock, lock, sessions, tables, .. }: &mut ServerAnswers,
-) {
-    join!(
-        async {
-            if summary.notify {
-                *lock = reading(locks::read_notify_lock(session).await, clock.now);
+    /// Whether the last pass found a worker, or there was none.
+    fn has_workers(&self) -> bool {
+        self.last.as_ref().is_none_or(|last| {
+            last.workers.value().is_some_and(|all| !all.is_empty())
+                || last.holders.value().is_some_and(|all| !all.is_empty())
+        })
+    }
+
+    fn keep_lists(&mut self, answers: &QueueAnswers, first: Option<i64>, now: DateTime<Utc>) {
+        match answers.leases.as_ref().ok().filter(|_| first.is_some()) {
+            Some(leases) => {
+                let workers = answers.workers.as_ref().ok().cloned().unwrap_or_default();
+                self.long_lists.keep(KnownLists { leases: leases.clone(), workers }, first, now);
             }
-        },
-        async {
-            if summary.waits || summary.notify {
-                *sessions = reading(
-                    locks::list_sessions(session, long_transaction, lockers, true).await,
-                    clock.now,
-                );
-            }
-        },
-        async {
-            if summary.tables {
-                *tables = reading(locks::list_table_locks(session, relations).await, clock.now);
-            }
-        },
-    );
+            None => self.long_lists.forget(),
+        }
+    }
 }
 
 /// Samples all queues. Also returns whether the server is a standby. Fails if the session is lost or the server's
-/// clock can't be read. If these `queues` are one batch of many, row locks are only checked once jobs are seen to wait.
-#[expect(clippy::too_many_arguments, reason = "the sampler lends parts of itself separately")]
+/// clock can't be read.
 pub(super) async fn run_pass(
     session: &Session,
     queues: &[Queue],
     histories: &mut Histories,
     rewinds: &mut Rewinds,
-    sampling: &Sampling,
-    thresholds: &Thresholds,
-    number: u64,
-    is_one_of_many: bool,
+    pass: Pass<'_>,
 ) -> Result<(Vec<Sample>, bool), Error> {
-    let (long_transaction, probe_timeout) =
-        (Duration::from_secs_f64(thresholds.long_transaction_s), sampling.probe_timeout);
-    let start = |queue: &Queue| histories.get(queue.name()).map(|h| h.low_mark.start()).unwrap_or_default();
-    let queues: Vec<Queue> = queues.iter().map(|queue| queue.reading_from(start(queue))).collect();
-    let needs_blockers = histories.values().any(|history| history.low_mark.needs_blockers());
-    // Sessions that had locked due jobs in the last pass
+    let Pass { sampling, number, .. } = pass;
+    let (probe_timeout, new) = (sampling.probe_timeout, History::default());
+    let history = |queue: &Queue| histories.get(queue.name()).unwrap_or(&new);
+    let queues: Vec<Queue> =
+        queues.iter().map(|queue| queue.reading_from(history(queue).low_mark.start())).collect();
     let last = histories.values().filter_map(|history| history.last.as_ref());
     let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
     let lockers: Vec<i32> = locked.flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
-    let ask = |queue: &Queue| {
-        let is_slow = histories.get(queue.name()).is_some_and(|history| history.low_mark.is_slow());
-        let cap = if is_slow { sampling.cap.min(SLOW_CAP) } else { sampling.cap };
-        let check_locks = needs_lock_check(histories, queue.name()).unwrap_or(!is_one_of_many);
-        let last = histories.get(queue.name()).and_then(|history| history.last.as_ref());
-        let is_paused = queue.pauses_table().is_some()
-            && last.is_none_or(|s| s.pauses.value().is_some_and(|all| !all.is_empty()));
-        let (queue, sampling) = (queue.clone(), Sampling { cap, ..*sampling });
-        async move { ask_queue(session, &queue, &sampling, check_locks, is_paused).await }
+    let of_server = ServerQuestions {
+        long_transaction: Duration::from_secs_f64(pass.thresholds.long_transaction_s),
+        probe_timeout,
+        needs_blockers: histories.values().any(|history| history.low_mark.needs_blockers()),
+        needs_backends: pass.first_leases.is_none()
+            || queues.iter().any(|queue| history(queue).has_workers()),
+        lockers: &lockers,
+        shared: pass.shared,
     };
+    let questions: Vec<_> = queues.iter().map(|queue| history(queue).questions(queue, pass)).collect();
+    let are_known: Vec<bool> = questions.iter().map(|it| matches!(it.lists, Lists::Known(_))).collect();
     let run = async {
-        let server =
-            ask_server(session, &queues, long_transaction, probe_timeout, needs_blockers, &lockers);
+        let answers = queues.iter().zip(questions).map(|(queue, it)| ask_queue(session, queue, it));
         let point = HistoryPoint::read(session, &queues, rewinds.watch.asks_server());
-        let clients = Box::pin(rewinds.clients.ask(session, &queues));
-        join!(server, join_all(queues.iter().map(ask)), point, clients)
+        let clients = Box::pin(rewinds.clients.ask(session, &queues, pass.shared.is_none()));
+        let server = ask_server(session, &queues, of_server);
+        join!(server, join_all(answers), only_if(pass.checks_history, point), clients)
     };
     let ((server, answers, point, clients), worked_ms) =
         server_figures::measure(session, probe_timeout, run).await;
@@ -247,7 +163,7 @@ pub(super) async fn run_pass(
         interval_ms: u64::try_from(sampling.interval.as_millis()).unwrap_or(u64::MAX),
         effective_ms: 0,
     };
-    let change = rewinds.watch.update(point, &queues);
+    let change = rewinds.watch.update(point.unwrap_or_default(), &queues);
     rewinds.notes.extend(change.notes);
     let mut samples: Vec<Sample> = queues
         .iter()
@@ -256,6 +172,9 @@ pub(super) async fn run_pass(
         .map(|(i, (queue, answers))| {
             let history = histories.entry(queue.name().to_owned()).or_default();
             move_mark(queue, history, &answers, clock.now, probe_timeout);
+            if !are_known[i] {
+                history.keep_lists(&answers, pass.first_leases, clock.now);
+            }
             let is_rewound = change.queues.contains(&i);
             if is_rewound {
                 history.counts.clear();
@@ -277,19 +196,21 @@ pub(super) async fn run_pass(
     Ok((samples, clock.in_recovery))
 }
 
-pub(super) fn reading<T>(answer: Result<T, Error>, at: DateTime<Utc>) -> Reading<T> {
-    match answer {
-        Ok(value) => Reading::exact(value, at),
-        Err(e) => Reading::unknown(e.trouble()),
+/// Remembers the queues whose long list of leases must be read in full next time. It needs the libraries' workers.
+pub(super) fn note_dead_holders(histories: &mut Histories, samples: &[Sample], thresholds: &Thresholds) {
+    for sample in samples {
+        if let Some(lists) = histories.get_mut(&sample.queue).map(|history| &mut history.long_lists) {
+            let matters = lists.has_dead_holder || !sample.has_all_leases();
+            lists.has_dead_holder = matters && Facts::new(sample, None, thresholds, 0.0).has_dead_holder();
+        }
     }
 }
 
-/// Whether due jobs were waiting in the last pass, so that row locks may be the reason. `None` in the first pass.
-fn needs_lock_check(histories: &Histories, queue: &str) -> Option<bool> {
-    let last = histories.get(queue)?.last.as_ref()?;
+/// Whether due jobs were waiting in the last pass, so that row locks may be the reason.
+fn needs_lock_check(last: &Sample) -> bool {
     let oldest = last.vitals.oldest_ready.current().copied().flatten();
     let has_expired = last.counts.expired.current().is_some_and(|n| *n > 0);
-    Some(has_expired || oldest.is_some_and(|seconds| seconds >= LOCK_CHECK_AFTER))
+    has_expired || oldest.is_some_and(|seconds| seconds >= LOCK_CHECK_AFTER)
 }
 
 /// Growth of the notification queue per second. A single burst isn't a trend, so it must have grown in both halves of the
@@ -394,7 +315,7 @@ fn move_mark(
         Err(e) if e.trouble() == Trouble::TimedOut => (None, limit),
         Err(_) => (None, Duration::ZERO),
     };
-    let first_lease = answers.leases.as_ref().ok().and_then(|leases| leases.first()?.expires);
+    let first_lease = answers.leases.as_ref().ok().and_then(|list| list.leases().first()?.expires);
     let first_ready = oldest.map(|s| now - TimeDelta::milliseconds((s * 1e3) as i64));
     let found = Found { took, first_job_took, now, first_ready, first_lease };
     history.low_mark.update(!queue.skips_jobs(), &found, limit);
@@ -481,14 +402,15 @@ fn build_sample(
         counts.ready = ready.or_last(&last.counts.ready);
         oldest = claimable.and_then(|c| c.oldest_if_known());
     }
-    let leases = reading(answers.leases, now);
+    let list = reading(answers.leases, now);
+    let leases = list.map(|list| list.leases().to_vec());
     let hides_rows = evidence.row_security.current() == Some(&true);
     let oldest_ready = match oldest {
         Ok(None) if hides_rows => Reading::unknown(Trouble::hidden_rows()),
         Ok(oldest) if hides_rows => Reading::at_least(oldest, now),
         answer => reading(answer, now),
     };
-    let holders = leases.map(|leases| group_by_holder(leases, rows, backends.unwrap_or(&[]), now));
+    let holders = list.map(|list| group_by_holder(list, rows, backends.unwrap_or(&[]), now));
     let mut sample = Sample {
         queue: queue.name().to_owned(),
         pass: 0,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 
+use super::long_lists::LeaseList;
 use crate::model::{Holder, Lease, WorkerRow};
 
 /// Workers whose session was missing in the last pass.
@@ -30,30 +31,36 @@ impl MissingWorkers {
 
 /// Groups leases by holder. Sorts holders with expired leases first, then by name, so that screen rows don't jump.
 pub(super) fn group_by_holder(
-    leases: &[Lease],
+    list: &LeaseList,
     workers: &[WorkerRow],
     backends: &[(String, i32)],
     now: DateTime<Utc>,
 ) -> Vec<Holder> {
+    let mut holders = match list {
+        LeaseList::Whole(leases) => sum_up(leases, now),
+        LeaseList::Summary(summary) => summary.holders.clone(),
+    };
+    let heartbeats: BTreeMap<&str, _> = workers.iter().map(|w| (w.name.as_str(), w.seen_at)).collect();
+    for holder in &mut holders {
+        holder.heartbeat = heartbeats.get(holder.name.as_str()).copied();
+        holder.backend =
+            backends.iter().find(|(app, _)| is_session_of(app, &holder.name)).map(|(_, pid)| *pid);
+    }
+    holders.sort_by(|a, b| (a.expired == 0, &a.name).cmp(&(b.expired == 0, &b.name)));
+    holders
+}
+
+fn sum_up(leases: &[Lease], now: DateTime<Utc>) -> Vec<Holder> {
     let mut by_name: BTreeMap<&str, Holder> = BTreeMap::new();
     for lease in leases {
-        let holder = by_name.entry(&lease.holder).or_insert_with(|| Holder {
-            name: lease.holder.clone(),
-            heartbeat: workers.iter().filter(|w| w.name == lease.holder).map(|w| w.seen_at).max(),
-            backend: backends
-                .iter()
-                .find(|(app, _)| is_session_of(app, &lease.holder))
-                .map(|(_, pid)| *pid),
-            ..Holder::default()
-        });
+        let new = || Holder { name: lease.holder.clone(), ..Holder::default() };
+        let holder = by_name.entry(&lease.holder).or_insert_with(new);
         holder.held += 1;
         holder.expired += u64::from(lease.is_expired(now));
         holder.oldest_since = holder.oldest_since.into_iter().chain(lease.since).min();
         holder.next_expiry = holder.next_expiry.into_iter().chain(lease.expires).min();
     }
-    let mut holders: Vec<Holder> = by_name.into_values().collect();
-    holders.sort_by_key(|h| h.expired == 0);
-    holders
+    by_name.into_values().collect()
 }
 
 /// Whether a session with this application_name belongs to the holder. A pgwake worker appends its name to
@@ -92,7 +99,7 @@ mod tests {
     fn holders_with_expired_leases_come_first_and_count_them_apart() {
         let leases = [lease("1", "alive", 100), lease("2", "dead", 5), lease("3", "dead", 100)];
         let backends = vec![("pgwake/work alive".to_owned(), 42)];
-        let h = group_by_holder(&leases, &[], &backends, at(10));
+        let h = group_by_holder(&LeaseList::Whole(leases.into()), &[], &backends, at(10));
         assert_eq!(
             h.iter().map(|h| (h.name.as_str(), h.held, h.expired)).collect::<Vec<_>>(),
             [("dead", 2, 1), ("alive", 1, 0)]

@@ -3,10 +3,8 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use tokio::sync::watch;
-
-use super::fast::reading;
 use super::opened::Opened;
+use super::reading::reading;
 use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Sink};
 use crate::postgres::Session;
 use crate::queue::{self, AuditTrail, Queue};
@@ -16,7 +14,6 @@ const AUDIT_EVERY: Duration = Duration::from_secs(4);
 const AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 pub(super) struct LookingBack {
-    shown: watch::Receiver<Option<String>>,
     /// The queues whose past was asked for, and when to try again if that failed.
     asked: HashMap<String, Option<Instant>>,
     trail: Option<AuditTrail>,
@@ -24,15 +21,15 @@ pub(super) struct LookingBack {
 }
 
 impl LookingBack {
-    pub(super) fn new(shown: watch::Receiver<Option<String>>) -> Self {
-        Self { shown, asked: HashMap::new(), trail: None, audit_at: Instant::now() }
+    pub(super) fn new() -> Self {
+        Self { asked: HashMap::new(), trail: None, audit_at: Instant::now() }
     }
 
-    /// Reads whatever is due.
-    pub(super) async fn read(&mut self, open: &Opened, sink: &dyn Sink) {
-        let (shown, now) = (self.shown.borrow().clone(), Instant::now());
-        for queue in &open.queues {
-            let is_wanted = open.queues.len() <= FEW_QUEUES || shown.as_deref() == Some(queue.name());
+    /// Reads whatever is due. `shown` is the queue on the screen.
+    pub(super) async fn read(&mut self, open: &Opened, shown: Option<&str>, sink: &dyn Sink) {
+        let now = Instant::now();
+        for queue in &open.known.queues {
+            let is_wanted = open.known.queues.len() <= FEW_QUEUES || shown == Some(queue.name());
             let is_due = self.asked.get(queue.name()).is_none_or(|again| again.is_some_and(|at| at <= now));
             if is_wanted && is_due {
                 let hour = read_last_hour(&open.session, queue).await;

@@ -24,6 +24,7 @@ struct Moment {
     left: Option<u64>,
     /// Type and start of each lease, by id and token.
     leases: HashMap<(String, String), (String, DateTime<Utc>)>,
+    has_all_leases: bool,
 }
 
 impl Moment {
@@ -42,6 +43,7 @@ impl Moment {
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
             left: counts.chain(c.optional().map(|(_, count)| count)).map(exact).sum(),
             leases: leases.collect(),
+            has_all_leases: sample.has_all_leases(),
         }
     }
 }
@@ -84,8 +86,10 @@ impl PaceWatch {
         let head_moved =
             before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + seconds - SAME));
         let any_ended = self.has_any_left(before, now, sample);
-        let any_started = now.leases.keys().any(|lease| !before.leases.contains_key(lease));
-        if sample.leases.is_current() {
+        // Leases enter and leave a partial list while their jobs run.
+        let is_whole = before.has_all_leases && now.has_all_leases;
+        let any_started = is_whole && now.leases.keys().any(|lease| !before.leases.contains_key(lease));
+        if sample.leases.is_current() && is_whole {
             let ended = before.leases.iter().filter(|(lease, _)| !now.leases.contains_key(lease));
             ended.for_each(|(_, (job_type, since))| self.add_run(job_type, before.at - *since, now.at));
         }

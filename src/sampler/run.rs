@@ -11,15 +11,17 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::activity::{ActivityWatch, Context};
-use super::fast::{Histories, Rewinds, run_pass};
+use super::attention::{Attention, Shown};
+use super::fast::{Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::looking_back::read_last_hour;
-use super::opened::{Opened, Setup, open};
+use super::opened::{Opened, open};
 use super::queue_changes::describe_changes;
+use super::setup::Setup;
 use super::slow::read_for_findings;
 use super::standby::Lag;
 use crate::config::Sampling;
 use crate::model::{
-    Audited, Backlog, Cost, ErrorDetails, Event, LastHour, Link, Note, Reading, Sample, Server, Sink,
+    Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
     Trouble, WorkerRow, describe_unlisted,
 };
 use crate::postgres::{Backoff, Error, sqlstate};
@@ -33,6 +35,11 @@ const EXTRA_TIME: Duration = Duration::from_secs(2);
 const READ_ONLY_CHECK_EVERY: u64 = 2;
 /// Passes between checks for new grants and channels, and for created or dropped indexes.
 const CATALOG_CHECK_EVERY: u64 = 30;
+/// That check is this many times rarer for a dashboard whose tables haven't changed.
+const SETTLED_FACTOR: u64 = 4;
+/// The queues that aren't on the screen are read after this long for each of them, but within these bounds.
+const PER_UNSEEN_QUEUE: Duration = Duration::from_millis(200);
+const UNSEEN_EVERY: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(10));
 /// After an outage, workers may take this long to reconnect and to report again.
 const WORKERS_RETURN: Duration = Duration::from_secs(15);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
@@ -43,12 +50,14 @@ pub struct Sampler {
     open: Opened,
     /// Wake-up channels of the open queues.
     channels: watch::Sender<Vec<String>>,
-    /// Name of the queue on the screen.
-    shown: watch::Sender<Option<String>>,
+    /// `None` without a dashboard.
+    attention: Option<Attention>,
     histories: Histories,
     activity: ActivityWatch,
     rewinds: Rewinds,
     passes: u64,
+    /// The pass in which the queues were last opened or checked.
+    checked_in_pass: u64,
     successful: u64,
     /// The session is lost, and that has been reported.
     is_lost: bool,
@@ -64,13 +73,14 @@ impl Sampler {
         let open = open_for_passes(&setup, &[]).await?;
         Ok(Self {
             setup,
-            channels: watch::Sender::new(queue::channels(&open.queues)),
-            shown: watch::Sender::new(None),
+            channels: watch::Sender::new(queue::channels(&open.known.queues)),
+            attention: None,
             open,
             histories: Histories::default(),
             activity: ActivityWatch::default(),
             rewinds: Rewinds::default(),
             passes: 0,
+            checked_in_pass: 0,
             successful: 0,
             is_lost: false,
             outage: None,
@@ -79,14 +89,14 @@ impl Sampler {
     }
 
     pub fn server(&self) -> &Server {
-        &self.open.server
+        &self.open.known.server
     }
 
     /// Warnings about queues that aren't read, and about unsupported releases of libraries.
     pub fn left_out(&self) -> Vec<String> {
         let mut lines = self.untrusted();
-        lines.extend(describe_unlisted(self.open.server.unlisted));
-        lines.extend_from_slice(&self.open.release_warnings);
+        lines.extend(describe_unlisted(self.open.known.server.unlisted));
+        lines.extend_from_slice(&self.open.known.release_warnings);
         lines
     }
 
@@ -96,7 +106,7 @@ impl Sampler {
     }
 
     pub fn queues(&self) -> &[Queue] {
-        &self.open.queues
+        &self.open.known.queues
     }
 
     /// The wake-up channels of the queues, which change when queues come and go.
@@ -104,9 +114,13 @@ impl Sampler {
         self.channels.subscribe()
     }
 
-    /// Takes the name of a queue that's also sampled between passes, if passes over all queues are rare.
-    pub(crate) fn shown(&self) -> watch::Sender<Option<String>> {
-        self.shown.clone()
+    /// From now on, details are read only for what a dashboard shows.
+    pub(crate) fn attention(&mut self) -> Attention {
+        self.attention.get_or_insert_default().clone()
+    }
+
+    fn shown(&self) -> Option<Shown> {
+        self.attention.as_ref().map(|attention| attention.shown.borrow().clone())
     }
 
     /// Fails with [`Error::Changed`] if a queue has come or gone. Call it between passes. It asks only every few seconds.
@@ -118,11 +132,12 @@ impl Sampler {
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
         self.passes += 1;
         let began = Instant::now();
-        let queues = self.open.queues.clone();
+        let queues = self.open.known.queues.clone();
+        let has_unseen = self.shown().is_some_and(|shown| shown.queue.is_some());
         let (mut samples, mut took) = (Vec::with_capacity(queues.len()), 0.0);
         for (at, batch) in queues.chunks(BATCH).enumerate() {
-            let checks_access = at == 0 && self.passes.is_multiple_of(READ_ONLY_CHECK_EVERY);
-            let read = self.read_batch(batch, checks_access).await?;
+            let is_due = has_unseen || self.passes.is_multiple_of(READ_ONLY_CHECK_EVERY);
+            let read = self.read_batch(batch, Round::All { checks_access: at == 0 && is_due }).await?;
             took += read.first().map_or(0.0, |s| s.cost.pass_ms);
             samples.extend(read);
         }
@@ -131,21 +146,35 @@ impl Sampler {
             // The next samples can't arrive sooner, and these must not count as stale until then.
             effective = effective.max(began.elapsed());
         }
+        if has_unseen {
+            let queues = u32::try_from(queues.len()).unwrap_or(u32::MAX);
+            effective = effective.max((PER_UNSEEN_QUEUE * queues).clamp(UNSEEN_EVERY.0, UNSEEN_EVERY.1));
+        }
         self.complete(&mut samples, took, effective);
         if self.passes > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(true).await?;
         }
-        if self.passes.is_multiple_of(CATALOG_CHECK_EVERY) {
+        if self.passes >= self.checked_in_pass + self.passes_between_checks() {
+            self.checked_in_pass = self.passes;
             self.open.ensure_same_queues().await?;
         }
         Ok(samples)
+    }
+
+    fn passes_between_checks(&self) -> u64 {
+        if self.attention.is_none() {
+            return CATALOG_CHECK_EVERY;
+        }
+        let for_size = (self.open.known.queues.len() / FEW_QUEUES).clamp(1, 10) as u64;
+        CATALOG_CHECK_EVERY * for_size * if self.open.is_settled() { SETTLED_FACTOR } else { 1 }
     }
 
     /// Reads the figures by job type that findings need, for the queues in which jobs wait. It costs much less than a
     /// pass of the slow sampler.
     pub(crate) async fn read_waiting(&self, samples: &[Sample]) -> Vec<Backlog> {
         let waits = |sample: &Sample| !matches!(sample.vitals.oldest_ready.current(), Some(None));
-        let waiting: Vec<_> = self.open.queues.iter().zip(samples).filter(|(_, s)| waits(s)).collect();
+        let waiting: Vec<_> =
+            self.open.known.queues.iter().zip(samples).filter(|(_, s)| waits(s)).collect();
         let (session, limit) = (&self.open.session, self.setup.sampling.by_type);
         let mut backlogs = Vec::new();
         for batch in waiting.chunks(BATCH) {
@@ -158,7 +187,7 @@ impl Sampler {
 
     /// Rebuilds the last hour of the queue with this name.
     pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
-        let queue = self.open.queues.iter().find(|queue| queue.name() == name)?;
+        let queue = self.open.known.queues.iter().find(|queue| queue.name() == name)?;
         Some(read_last_hour(&self.open.session, queue).await)
     }
 
@@ -169,10 +198,20 @@ impl Sampler {
         Some(trail.read_new(session).await)
     }
 
-    async fn read_batch(&mut self, queues: &[Queue], checks_access: bool) -> Result<Vec<Sample>, Error> {
-        let (sampling, thresholds) = (self.setup.sampling, self.setup.thresholds);
+    async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
+        let (sampling, thresholds, shown) = (self.setup.sampling, self.setup.thresholds, self.shown());
         let deadline = pass_deadline(queues.len(), sampling.probe_timeout);
-        let is_one_of_many = self.open.queues.len() > BATCH;
+        let is_one_of_many = self.open.known.queues.len() > BATCH;
+        let pass = Pass {
+            sampling: &sampling,
+            thresholds: &thresholds,
+            number: self.passes,
+            is_one_of_many,
+            checks_history: round != Round::Shown,
+            first_leases: shown.as_ref().and_then(Shown::first_leases),
+            shared: None,
+        };
+        let checks_access = round == Round::All { checks_access: true };
         let run = async {
             join!(
                 // boxed, as the future is too large for the stack of a debug build
@@ -181,10 +220,7 @@ impl Sampler {
                     queues,
                     &mut self.histories,
                     &mut self.rewinds,
-                    &sampling,
-                    &thresholds,
-                    self.passes,
-                    is_one_of_many,
+                    pass
                 )),
                 async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } },
             )
@@ -194,19 +230,30 @@ impl Sampler {
         self.open.ensure_same_role(in_recovery)?;
         access?;
         let (session, limits) = (&self.open.session, &self.setup.limits);
-        let context =
-            Context { session, sampling: &sampling, limits, is_standby: in_recovery, is_one_of_many };
+        let is_unseen = round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some());
+        let context = Context {
+            session,
+            sampling: &sampling,
+            limits,
+            is_standby: in_recovery,
+            is_one_of_many,
+            is_unseen,
+        };
         let complete = Box::pin(self.activity.complete(context, queues, &mut samples));
         timeout(deadline, complete).await.map_err(|_| Error::Deadline(deadline))?;
+        if let Some(attention) = &self.attention {
+            attention.note(&samples);
+            note_dead_holders(&mut self.histories, &samples, &thresholds);
+        }
         Ok(samples)
     }
 
     /// Fills in what only the sampler knows: the cost of the whole pass, and the state of the connection.
     fn complete(&self, samples: &mut [Sample], took_ms: f64, effective: Duration) {
         for sample in samples {
-            sample.evidence.read_only = self.open.is_read_only(sample.taken_at);
+            sample.evidence.read_only = self.open.known.is_read_only(sample.taken_at);
             sample.cost.pass_ms = took_ms;
-            sample.cost.effective_ms = u64::try_from(effective.as_millis()).unwrap_or(u64::MAX);
+            sample.cost.effective_ms = millis(effective);
             // Workers couldn't report during the outage, so don't show them as dead yet.
             let is_silent = |w: &WorkerRow, before| {
                 let reported = WorkerRow { connected: None, ..w.clone() };
@@ -268,9 +315,9 @@ impl Sampler {
 
     /// Opens a new session and looks for queues again.
     pub async fn reopen(&mut self) -> Result<(), QueueError> {
-        let open = open_for_passes(&self.setup, &self.open.queues).await?;
-        let before = std::mem::replace(&mut self.open, open).server.queues;
-        let after = &self.open.server.queues;
+        let open = open_for_passes(&self.setup, &self.open.known.queues).await?;
+        let before = std::mem::replace(&mut self.open, open).known.server.queues;
+        let after = &self.open.known.server.queues;
         for old in before {
             // Another reading of a guessed table has other counts, which aren't jobs that came or went.
             if old.is_guessed
@@ -282,8 +329,9 @@ impl Sampler {
             }
         }
         self.rewinds.lag = Lag::default();
+        self.attention.iter().for_each(Attention::forget_queues);
         self.activity.forget_plans();
-        let channels = queue::channels(&self.open.queues);
+        let channels = queue::channels(&self.open.known.queues);
         if *self.channels.borrow() != channels {
             self.channels.send_replace(channels);
         }
@@ -291,7 +339,7 @@ impl Sampler {
     }
 
     async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
-        let before = self.open.server.queues.clone();
+        let before = self.open.known.server.queues.clone();
         self.reopen().await?;
         self.is_lost = false;
         // A second disconnect soon after the first belongs to the same outage.
@@ -299,14 +347,14 @@ impl Sampler {
         let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
         self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
-        for note in describe_changes(&before, &self.open.server.queues) {
+        for note in describe_changes(&before, &self.open.known.server.queues) {
             sink.emit(Event::Note(note));
         }
         Ok(())
     }
 
     fn announce(&self, sink: &dyn Sink) {
-        sink.emit(Event::Link(Link::Up(Box::new(self.open.server.clone()))));
+        sink.emit(Event::Link(Link::Up(Box::new(self.open.known.server.clone()))));
         for text in self.left_out() {
             sink.emit(Event::Note(Note { warn: true, text }));
         }
@@ -337,29 +385,38 @@ impl Sampler {
             for text in self.rewinds.notes.drain(..) {
                 sink.emit(Event::Note(Note { warn: true, text }));
             }
-            let cost = samples.first().map(|s| s.cost).unwrap_or_default();
-            for sample in samples {
+            let rhythm = Rhythm {
+                all: pause,
+                pass_took: began.elapsed(),
+                pass_ms: samples.first().map(|s| s.cost.pass_ms),
+            };
+            let shown = self.shown().and_then(|shown| shown.queue);
+            for mut sample in samples {
+                if shown.as_ref() == Some(&sample.queue) {
+                    sample.cost.effective_ms = millis(rhythm.of_shown(self.setup.sampling.interval));
+                }
                 sink.emit(Event::Sample(Box::new(sample)));
             }
-            self.wait_for_pass(began + pause, cost, sink, intervals).await?;
+            self.wait_for_pass(began, rhythm, sink, intervals).await?;
         }
     }
 
-    /// Waits until the next pass is due. Meanwhile, the shown queue is sampled alone, so that hundreds of other queues
-    /// don't slow down the screen. `cost` is that of the last pass.
+    /// Waits until the next pass over all queues is due. Meanwhile, the shown queue is sampled alone.
     async fn wait_for_pass(
         &mut self,
-        due: Instant,
-        cost: Cost,
+        began: Instant,
+        rhythm: Rhythm,
         sink: &dyn Sink,
         intervals: &mut watch::Receiver<Duration>,
     ) -> Result<(), Error> {
-        let mut shown = self.shown.subscribe();
-        let mut pause = self.setup.sampling.interval;
+        let attention = self.attention.clone().unwrap_or_default();
+        let mut shown = attention.shown.subscribe();
+        let mut before = shown.borrow_and_update().queue.clone();
+        let (due, mut pause) = (began + rhythm.all, self.setup.sampling.interval);
+        let mut next = began + pause;
         loop {
             self.ensure_same_tables().await?;
-            let left = due.saturating_duration_since(Instant::now());
-            let has_room = shown.borrow_and_update().is_some() && pause * 2 <= left;
+            let has_room = before.is_some() && next + pause / 2 <= due;
             tokio::select! {
                 biased;
                 loss = self.open.session.wait_ended() => return Err(Error::Statement(loss)),
@@ -370,28 +427,77 @@ impl Sampler {
                     return Ok(());
                 }
                 () = self.open.profiles_changed() => continue,
-                () = sleep(left) => return Ok(()),
-                () = sleep(pause), if has_room => {}
-                () = sleep_until(self.open.list_again_at.into()) => {}
+                () = sleep_until(due.into()) => return Ok(()),
+                () = sleep_until(next.into()), if has_room => {}
+                () = sleep_until(self.open.list_again_at.into()) => continue,
                 Ok(()) = shown.changed() => {}
             }
-            let name = shown.borrow().clone();
-            let queue = self.open.queues.iter().find(|queue| Some(queue.name()) == name.as_deref());
-            let Some(queue) = queue.cloned() else { continue };
-            let mut samples = match self.read_batch(&[queue], false).await {
-                Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Vec::new(),
-                samples => samples?,
-            };
-            if samples.iter().any(is_missing) {
-                self.open.ensure_same_tables(true).await?;
-            }
-            let took_ms = samples.first().map_or(cost.pass_ms, |sample| sample.cost.pass_ms);
+            let (name, started) = (shown.borrow_and_update().queue.clone(), Instant::now());
+            // The queue that has left the screen must say that its next sample comes later, or it would seem stale.
+            let left =
+                std::mem::replace(&mut before, name.clone()).filter(|left| Some(left) != name.as_ref());
+            let is_wanted =
+                |queue: &&Queue| [&name, &left].iter().any(|it| it.as_deref() == Some(queue.name()));
+            let queues: Vec<Queue> = self.open.known.queues.iter().filter(is_wanted).cloned().collect();
+            let mut samples = self.read_shown(&queues).await?;
+            let took_ms = samples.first().map_or(0.0, |sample| sample.cost.pass_ms);
             let Sampling { interval, budget, .. } = self.setup.sampling;
             pause = stretch_interval(interval, [took_ms; 3], budget);
-            self.complete(&mut samples, cost.pass_ms, Duration::from_millis(cost.effective_ms));
-            samples.into_iter().for_each(|sample| sink.emit(Event::Sample(Box::new(sample))));
+            next = started + pause;
+            self.complete(&mut samples, rhythm.pass_ms.unwrap_or(took_ms), rhythm.all);
+            for mut sample in samples {
+                if name.as_ref() == Some(&sample.queue) {
+                    sample.cost.effective_ms = millis(rhythm.of_shown(pause));
+                }
+                sink.emit(Event::Sample(Box::new(sample)));
+            }
         }
     }
+
+    async fn read_shown(&mut self, queues: &[Queue]) -> Result<Vec<Sample>, Error> {
+        if queues.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.passes += 1;
+        let samples = match self.read_batch(queues, Round::Shown).await {
+            Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Vec::new(),
+            samples => samples?,
+        };
+        if samples.iter().any(is_missing) {
+            self.open.ensure_same_tables(true).await?;
+        }
+        Ok(samples)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    All {
+        checks_access: bool,
+    },
+    /// Only the queue on the screen.
+    Shown,
+}
+
+/// The last pass over all queues.
+#[derive(Clone, Copy)]
+struct Rhythm {
+    /// The time from its start to that of the next.
+    all: Duration,
+    pass_took: Duration,
+    /// The server's share of that.
+    pass_ms: Option<f64>,
+}
+
+impl Rhythm {
+    /// The longest time between two samples of the shown queue, which has to wait for a pass over all.
+    fn of_shown(self, pause: Duration) -> Duration {
+        pause.max(self.pass_took).min(self.all)
+    }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn is_missing(sample: &Sample) -> bool {

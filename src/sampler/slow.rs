@@ -13,15 +13,17 @@ use tokio::join;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::fast::reading;
+use super::attention::Attention;
 use super::looking_back::LookingBack;
-use super::opened::{Opened, Setup, open};
+use super::opened::{Opened, open};
+use super::reading::reading;
 use super::server_figures::Clock;
+use super::setup::Setup;
 use super::{server_figures, standby, vacuum_blockers};
 use crate::config::Sampling;
 use crate::model::{
-    Backlog, ErrorDetails, Event, Intent, JobDetail, JobList, JobQuery, JobRow, JobState, Reading, Sample,
-    Sink, Trouble, VacuumBlocker,
+    Backlog, ByType, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobList, JobQuery, JobRow,
+    JobState, Reading, Sample, Sink, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::{BATCH, Queue, QueueError};
@@ -56,6 +58,10 @@ pub struct SlowSampler {
     /// The shortest pause that keeps full passes within the sampling budget.
     full_rest: Duration,
     looking_back: Option<LookingBack>,
+    /// Without a dashboard, no queue is shown and nothing is known of the fast pass.
+    attention: Attention,
+    /// Whether it runs for long, so that statements are worth preparing.
+    is_lasting: bool,
 }
 
 /// Whether the failure causes are stale: they cover more jobs than are still failed, as happens after a retry.
@@ -75,12 +81,14 @@ impl SlowSampler {
             counting_took,
             full_rest,
             looking_back: None,
+            attention: Attention::default(),
+            is_lasting: false,
         }
     }
 
-    /// Also reads the past of the queues, and follows the audit tables. `shown` has the queue on the screen.
-    pub(crate) fn for_dashboard(setup: Setup, shown: watch::Receiver<Option<String>>) -> Self {
-        Self { looking_back: Some(LookingBack::new(shown)), ..Self::new(setup) }
+    /// Reads mostly the queue on the screen. Also reads its past, and follows the audit tables.
+    pub(crate) fn for_dashboard(setup: Setup, attention: Attention) -> Self {
+        Self { looking_back: Some(LookingBack::new()), attention, ..Self::new(setup) }
     }
 
     pub async fn run(
@@ -90,7 +98,9 @@ impl SlowSampler {
         mut stop: watch::Receiver<bool>,
     ) {
         let (mut next, mut full_at) = (Instant::now(), Instant::now());
-        let mut asking = true;
+        let (mut asking, mut shown) = (true, self.attention.shown.subscribe());
+        let mut shown_queue = shown.borrow().queue.clone();
+        self.is_lasting = true;
         loop {
             tokio::select! {
                 biased;
@@ -103,6 +113,12 @@ impl SlowSampler {
                     }
                     None => asking = false,
                 },
+                Ok(()) = shown.changed() => {
+                    let queue = shown.borrow_and_update().queue.clone();
+                    if queue != shown_queue {
+                        (shown_queue, next, full_at) = (queue, Instant::now(), Instant::now());
+                    }
+                }
                 () = sleep_until(next) => {
                     let is_full = full_at <= Instant::now();
                     let read = self.read(is_full).await;
@@ -121,7 +137,7 @@ impl SlowSampler {
                         sink.emit(Event::Backlog(Box::new(backlog)));
                     }
                     if let (Some(looking_back), Some(open)) = (&mut self.looking_back, &self.open) {
-                        Box::pin(looking_back.read(open, sink.as_ref())).await;
+                        Box::pin(looking_back.read(open, shown_queue.as_deref(), sink.as_ref())).await;
                     }
                 }
             }
@@ -140,8 +156,8 @@ impl SlowSampler {
         if is_full && self.opened_at.elapsed() > REOPEN_AFTER {
             self.open = None;
         }
-        let last = self.last.clone();
-        let asked = read_queues(self.open_session().await?, &last, &sampling, is_full).await;
+        let (last, attention) = (self.last.clone(), self.attention.clone());
+        let asked = read_queues(self.open_session().await?, &last, &sampling, &attention, is_full).await;
         let Pass { blockers, mut backlogs, took_ms: pass_ms } = match asked {
             Ok(done) => done,
             Err(e) => {
@@ -295,8 +311,11 @@ impl SlowSampler {
             None => {
                 self.opened_at = Instant::now();
                 let opened = timeout(OPEN_DEADLINE, open(&self.setup, &[])).await;
-                let opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
-                self.last.retain(|name, _| opened.queues.iter().any(|queue| queue.name() == name));
+                let mut opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
+                if self.is_lasting {
+                    opened.session.send_once().await?;
+                }
+                self.last.retain(|name, _| opened.known.queues.iter().any(|queue| queue.name() == name));
                 opened
             }
         };
@@ -308,13 +327,14 @@ impl SlowSampler {
             let message = format!("there is no queue {} here", crate::text::clean(name));
             Error::Statement(ErrorDetails::new(Some(sqlstate::UNDEFINED_TABLE), message))
         };
-        let is_new = self.open.as_ref().is_some_and(|open| open.queues.iter().all(|q| q.name() != name));
+        let is_new =
+            self.open.as_ref().is_some_and(|open| open.known.queues.iter().all(|q| q.name() != name));
         self.drop_if_tables_changed(is_new).await;
-        let Opened { session, queues, .. } = self.open_session().await.map_err(|e| match e {
+        let Opened { session, known, .. } = self.open_session().await.map_err(|e| match e {
             QueueError::Pg(e) => e,
             other => Error::Statement(ErrorDetails::new(None, other)),
         })?;
-        let queue = queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
+        let queue = known.queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
         Ok((session, queue))
     }
 }
@@ -335,23 +355,34 @@ struct Pass {
     took_ms: f64,
 }
 
-/// Reads all queues, batch by batch. Each batch has its own deadline.
+/// The queue on the screen. A full pass adds the others if there are few, or else those in which jobs wait.
+fn choose_queues(all: &[Queue], attention: &Attention, is_full: bool) -> Vec<Queue> {
+    let shown = attention.shown.borrow().queue.clone();
+    let is_wanted = |queue: &&Queue| {
+        shown.as_ref().is_none_or(|shown| shown == queue.name())
+            || is_full && (all.len() <= FEW_QUEUES || attention.has_waiting(queue.name()))
+    };
+    all.iter().filter(is_wanted).cloned().collect()
+}
+
+/// Reads the queues batch by batch. Each batch has its own deadline.
 async fn read_queues(
     opened: &Opened,
     last: &HashMap<String, Backlog>,
     sampling: &Sampling,
+    attention: &Attention,
     is_full: bool,
 ) -> Result<Pass, Error> {
     let session = &opened.session;
     let mut pass = Pass { blockers: None, backlogs: Vec::new(), took_ms: 0.0 };
-    for (at, batch) in opened.queues.chunks(BATCH).enumerate() {
+    for (at, batch) in choose_queues(&opened.known.queues, attention, is_full).chunks(BATCH).enumerate() {
         let reads_server = is_full && at == 0;
         let run = async {
             let clock = server_figures::clock(session).await?;
             opened.ensure_same_role(clock.in_recovery)?;
             let read = |queue: &Queue| {
                 let last = last.get(queue.name()).cloned();
-                read_queue(session, queue.clone(), last, clock, sampling.by_type, is_full)
+                read_queue(session, queue.clone(), last, clock, sampling.by_type, attention, is_full)
             };
             let blockers = async {
                 if reads_server { Some(vacuum_blockers::find_vacuum_blockers(session).await) } else { None }
@@ -398,6 +429,7 @@ async fn read_queue(
     last: Option<Backlog>,
     clock: Clock,
     limit: i64,
+    attention: &Attention,
     is_full: bool,
 ) -> Backlog {
     let now = clock.now;
@@ -424,8 +456,15 @@ async fn read_queue(
             ..last.clone()
         }
     };
+    let by_type = async |state| {
+        let was_empty = last.jobs_in(state).current().is_some_and(|jobs| jobs.seen == 0);
+        match was_empty && attention.has_none(queue.name(), state) {
+            true => Ok(ByType::default()),
+            false => queue.by_type(session, state, limit).await,
+        }
+    };
     let optional = async |state| match queue.has_state(state) {
-        true => reading(queue.by_type(session, state, limit).await, now).or_last(last.jobs_in(state)),
+        true => reading(by_type(state).await, now).or_last(last.jobs_in(state)),
         false => Reading::default(),
     };
     let ready = async {
@@ -435,10 +474,10 @@ async fn read_queue(
         Ok(ready)
     };
     let (running, ready, scheduled, failed, cancelled, blocked, others) = join!(
-        queue.by_type(session, JobState::Running, limit),
+        by_type(JobState::Running),
         ready,
-        queue.by_type(session, JobState::Scheduled, limit),
-        queue.by_type(session, JobState::Failed, limit),
+        by_type(JobState::Scheduled),
+        by_type(JobState::Failed),
         optional(JobState::Cancelled),
         optional(JobState::Blocked),
         others,

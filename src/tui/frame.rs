@@ -15,7 +15,7 @@ use crate::config::keys::{Action, Binding};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Level, is_server_wide};
 use crate::model::{Embedded, ListenState, Role as ServerRole, Server};
-use crate::text::{age, ago, counted, width};
+use crate::text::{age, ago, count, counted, width};
 
 /// A part of the top line. In a narrow terminal the parts with the highest `rank` are left out.
 struct Part {
@@ -260,11 +260,8 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let tab = |(binding, screen): (&Binding, Screen), has_name: bool| {
         let key = binding.keys.first().map(ToString::to_string).unwrap_or_default();
         let mark = level(screen);
-        let name = if has_name || screen == ui.app.screen() {
-            format!(" {}", screen.title())
-        } else {
-            String::new()
-        };
+        let name =
+            if has_name || ui.app.shows(screen) { format!(" {}", screen.title()) } else { String::new() };
         let mut tab = vec![ui.piece(format!(" {key}"), Role::Key), ui.piece(name, Role::Text)];
         tab.extend(mark.map(|level| ui.piece(format!(" {}", level_symbol(level)), Role::for_level(level))));
         tab.push(ui.piece(" ", Role::Text));
@@ -278,13 +275,49 @@ pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     for (tab, (binding, screen)) in tabs.iter().zip(bindings()) {
         let area = Rect { x, width: pieces_width(tab) as u16, ..area };
         x = paint::draw_line(buf, x, area.y, area.width, tab);
-        if screen == ui.app.screen() {
+        if ui.app.shows(screen) {
             buf.set_style(area, ui.style(Role::Selection));
         }
         if let Some(key) = binding.keys.first() {
             ui.zones.borrow_mut().add(area, Msg::Key(*key));
         }
     }
+    draw_tab_of_queues(ui, buf, Rect { x, width: area.right().saturating_sub(x), ..area });
+}
+
+/// Draws the tab of the table of all queues, if there is such a table and the tab fits.
+fn draw_tab_of_queues(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let app = ui.app;
+    let key = app.keys().binding(Action::Queues).and_then(|binding| binding.keys.first());
+    let is_useful = app.world().queues.len() > 1 || app.is_in_fleet() || app.board().is_some();
+    let Some(key) = key.filter(|_| is_useful) else { return };
+    let name = if app.is_in_fleet() { " Fleet " } else { " Queues " };
+    let tab = [ui.piece(format!(" {key}"), Role::Key), ui.piece(name, Role::Text)];
+    let width = pieces_width(&tab) as u16;
+    if width > area.width {
+        return;
+    }
+    paint::draw_line(buf, area.x, area.y, width, &tab);
+    if app.board().is_some() {
+        buf.set_style(Rect { width, ..area }, ui.style(Role::Selection));
+    }
+    ui.zones.borrow_mut().add(Rect { width, ..area }, Msg::Key(*key));
+}
+
+/// Names the worst problem of the other queues, and returns whether there is one.
+pub(super) fn draw_trouble_elsewhere(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
+    let Some(other) = ui.app.trouble_elsewhere(ui.now) else { return false };
+    let (row, key) = (&other.row, ui.app.keys().key_text(Action::Queues));
+    let more =
+        if other.more > 0 { format!(", and {} more", count(other.more as u64)) } else { String::new() };
+    let name = shorten_middle(&row.name, usize::from(area.width / 3));
+    let text = format!(" {} {name}: {}{more}", level_symbol(row.level()), row.verdict.headline);
+    let hint = super::widgets::rows::key_hints(ui, &[(&key, "all queues")]);
+    let room = usize::from(area.width).saturating_sub(pieces_width(&hint));
+    let text = ui.piece(paint::shorten(&text, room), Role::for_level(row.level()));
+    let pieces: Vec<Piece> = [text, ui.piece("  ", Role::Text)].into_iter().chain(hint).collect();
+    paint::draw_line(buf, area.x, area.y, area.width, &pieces);
+    true
 }
 
 /// Draws the verdict from row `y` of the terminal: whether work is getting done, and if not, why. Returns its height.

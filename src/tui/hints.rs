@@ -185,6 +185,9 @@ fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
 fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
     let app = ui.app;
     let is_useful = match binding.action {
+        action if !app.allows(action) => false,
+        Action::Queues => app.board().is_none() && (app.world().queues.len() > 1 || app.is_in_fleet()),
+        Action::Filter | Action::Sort | Action::Details if app.board().is_some() => true,
         // The Wake-ups screen has no list.
         Action::Filter | Action::Sort => app.screen() != Screen::WakeUps,
         // A wide terminal shows the details anyway.
@@ -224,7 +227,9 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
             ("release its jobs", binding.rank)
         }
         Action::Details if ui.app.list() == List::Causes => ("whole error", 1),
-        Action::Details if ui.app.screen() == Screen::Overview => (binding.short, 9),
+        Action::Queues if ui.app.is_in_fleet() => ("back to the fleet", 1),
+        Action::Filter if ui.app.board().is_some() => ("filter", binding.rank),
+        Action::Details if ui.app.shows(Screen::Overview) => (binding.short, 9),
         Action::RetryAll if ui.app.jobs_view().is_some_and(|view| view.query.cause.is_some()) => {
             ("retry in batches", binding.rank)
         }
@@ -241,6 +246,12 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let caption = ui.app.playing().and_then(|playing| playing.caption);
     if let Some(text) = ui.app.notice(ui.now).or(caption) {
         paint::draw_text(buf, area.x, area.y, area.width, &format!(" ▶ {text}"), ui.style(Role::Accent));
+        return;
+    }
+    if let Some(target) = ui.app.board().and_then(|board| board.opening.as_ref()) {
+        let mut pieces = vec![ui.piece(format!(" ▶ opening {target} …  "), Role::Accent)];
+        pieces.extend(key_hints(ui, &[(&ui.app.keys().key_text(Action::Back), "cancel")]));
+        paint::draw_line(buf, area.x, area.y, area.width, &pieces);
         return;
     }
     if ui.app.is_typing() {

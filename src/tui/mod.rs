@@ -82,14 +82,22 @@ fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {
 
 fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let row = |y: u16| Rect::new(area.x, area.y + y, area.width, 1);
+    hints::draw_footer(ui, buf, row(area.height - 1));
+    let below = |top: u16| Rect::new(area.x, area.y + top, area.width, area.height - top - 1);
+    if let Some(board) = ui.app.board().filter(|_| ui.app.is_fleet()) {
+        screens::queues::draw_fleet_status(ui, buf, row(0), board);
+        return screens::queues::draw(ui, buf, below(1), board);
+    }
     frame::draw_status(ui, buf, row(0));
     frame::draw_tabs(ui, buf, row(1));
+    if let Some(board) = ui.app.board() {
+        return screens::queues::draw(ui, buf, below(2), board);
+    }
     let diagnosis = ui.app.diagnosis(ui.now);
     let steps = 2 + frame::draw_headline(ui, buf, area, 2, &diagnosis);
     let top = steps + u16::from(hints::draw_steps(ui, buf, row(steps), &diagnosis));
-    hints::draw_footer(ui, buf, row(area.height - 1));
-    let body = Rect::new(area.x, area.y + top, area.width, area.height - top - 1);
-    let body = widgets::guide::draw(ui, buf, body);
+    let top = top + u16::from(frame::draw_trouble_elsewhere(ui, buf, row(top)));
+    let body = widgets::guide::draw(ui, buf, below(top));
     let body = panes::draw_around(ui, buf, body);
     match ui.app.screen() {
         Screen::Overview => screens::overview::draw(ui, buf, body),

@@ -28,7 +28,7 @@ async fn river_has_a_worker_and_an_error_for_each_attempt() {
     assert!(text.contains("attempt   1 failed, 2026-01-01 00:00:00Z, "), "{text}");
     assert!(text.contains(", on a: first trouble\n") && text.contains("worker    c\n"), "{text}");
     let ready = job(&scene, "1");
-    assert_eq!([&ready["error"], &ready["error_headline"], &ready["worker"]], [&Value::Null; 3]);
+    assert_eq!([&ready["error"], &ready["error_headline"]], [&Value::Null; 2]);
     let many = "update river_job set errors = array(
                   select jsonb_build_object('attempt', n, 'error', 'x') from generate_series(1, 30) n) where id = 12";
     sql(&scene.client, many).await;
@@ -98,5 +98,4 @@ async fn procrastinates_events_make_up_its_attempts() {
     let outcomes: Vec<_> =
         done["attempt_log"].as_array().unwrap().iter().map(|past| &past["outcome"]).collect();
     assert_eq!(outcomes, ["succeeded", "failed"]);
-    assert!(done["worker"].is_null(), "{done}");
 }

@@ -4,6 +4,8 @@
 
 #[path = "../support/checkup.rs"]
 mod checkup;
+#[path = "../support/fleet.rs"]
+mod fleets;
 #[path = "../support/program.rs"]
 mod program;
 #[path = "../support/mod.rs"]
@@ -20,6 +22,7 @@ mod doctor_queues;
 mod error_causes;
 mod failures;
 mod first_contact;
+mod fleet;
 mod guessed_tables;
 mod hand_over;
 mod inputs;

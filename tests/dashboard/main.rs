@@ -4,11 +4,14 @@
 
 #[path = "../support/fixtures.rs"]
 mod fixtures;
+#[path = "../support/fleet.rs"]
+mod fleets;
 #[path = "../support/program.rs"]
 mod program;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod fleet;
 mod guessed;
 mod jobs;
 mod on_call;

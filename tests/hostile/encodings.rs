@@ -276,7 +276,7 @@ async fn escape_sequences_in_notifications_and_session_names_are_not_printed() {
     screen.wait_for("How long new jobs wait");
     screen.wait_for("● listening");
     shop.client.execute("select pg_notify('shop', $1)", &[&evil]).await.unwrap();
-    screen.wait("the wake-up", |text| text.lines().any(|l| l.contains("wake-ups") && l.contains("·1")));
+    screen.wait("the wake-up", |text| text.lines().any(|l| l.contains("wake-ups") && l.contains("·↓")));
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     let raw = String::from_utf8_lossy(&screen.raw()).into_owned();

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod alerts;
+mod all_queues;
 mod checklists;
 mod culprits;
 mod diagnosis;

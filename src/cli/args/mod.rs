@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use clap::{ArgAction, Args, Parser, Subcommand};
 
 use super::{
-    check, completions, config, dashboard, demo, doctor, drill, enqueue, event_loop, job, man, metrics,
-    migrate, profile, replay, runbook, screenshot, status, work,
+    check, completions, config, dashboard, demo, doctor, drill, enqueue, event_loop, fleet, job, man,
+    metrics, migrate, profile, replay, runbook, screenshot, status, work,
 };
 
 pub use read::one_line;
@@ -33,9 +33,22 @@ pub struct Cli {
     pub dashboard: dashboard::DashboardArgs,
     #[command(flatten)]
     pub connect: Connect,
+    #[command(flatten)]
+    pub fleet: fleet::FleetArgs,
     /// Print help.
     #[arg(long, short = '?', action = ArgAction::Help, global = true, help_heading = "Options")]
     help: Option<bool>,
+}
+
+impl Cli {
+    pub(super) fn is_fleet(&self) -> bool {
+        match &self.command {
+            Some(Command::Status(args)) => args.fleet.is_given(),
+            Some(Command::Check(args)) => args.fleet.is_given(),
+            Some(Command::Metrics(args)) => args.fleet.is_given(),
+            _ => self.fleet.is_given(),
+        }
+    }
 }
 
 const ENVIRONMENT: &str = "\

@@ -68,6 +68,11 @@ pub fn is_server_wide(finding: &Finding) -> bool {
     SERVER_WIDE.contains(&finding.name)
 }
 
+/// Whether a finding is as true for the other databases of the server.
+pub(crate) fn is_of_all_databases(finding: &Finding) -> bool {
+    is_server_wide(finding) && !["numbers-stale", "read-only"].contains(&finding.name)
+}
+
 /// Looks up a finding by name, along with its index in `FINDINGS`.
 pub fn find(name: &str) -> Option<(usize, &'static Finding)> {
     FINDINGS.iter().enumerate().find(|(_, f)| f.name == name)

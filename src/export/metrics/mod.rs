@@ -4,12 +4,14 @@
 //! would look like a stalled queue. To keep cardinality low, job types, workers and pids aren't labels.
 
 mod families;
+mod fleet;
 mod page;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub use families::{FAMILIES, Family};
+pub(crate) use fleet::FleetExporter;
 
 use crate::config::Thresholds;
 use crate::diagnosis::Tracker;
@@ -93,10 +95,7 @@ impl Exporter {
                 self.wakes = server.queues.iter().flat_map(QueueFacts::all_channels).map(counted).collect();
                 self.server = Some(*server);
             }
-            Event::Link(Link::Down(_)) => {
-                self.losses += u64::from(self.server.is_some());
-                self.server = None;
-            }
+            Event::Link(Link::Down(_)) => self.note_loss(),
             Event::Sample(sample) => {
                 drop(self.tracker.observe(&sample, None));
                 let queue = self.queues.entry(sample.queue.clone()).or_default();
@@ -126,6 +125,10 @@ impl Exporter {
             }
             _ => {}
         }
+    }
+
+    fn note_loss(&mut self) {
+        self.losses += u64::from(self.server.take().is_some());
     }
 
     /// Whether the database answers and the newest sample is fresh.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::families::{FAMILIES, Value, family};
 use super::{Exporter, QueueData};
-use crate::diagnosis::{Phase, is_server_wide};
+use crate::diagnosis::{Phase, is_of_all_databases, is_server_wide};
 use crate::model::{Backlog, COMMIT, Quality, Reading, Sample, ScanReason, VERSION};
 
 /// Metrics that are also exported under an earlier name, for alert rules that use it.
@@ -16,28 +16,87 @@ const OLD_NAMES: [(&str, &str); 3] = [
     ("pgwake_reconnect_recovery_seconds", "pgwake_recovery_p95_seconds"),
 ];
 
+/// Metrics that are the same for all databases of a server.
+const OF_SERVER: [&str; 9] = [
+    "pgwake_server_info",
+    "pgwake_connections",
+    "pgwake_connections_max",
+    "pgwake_hidden_sessions",
+    "pgwake_longest_transaction_seconds",
+    "pgwake_notification_queue_usage_ratio",
+    "pgwake_notification_queue_full_in_seconds",
+    "pgwake_notify_lock_waiters",
+    "pgwake_notify_lock_longest_wait_seconds",
+];
+
+/// Metrics that need the list of sessions, which a fleet reads only in part.
+const OF_SESSIONS: [&str; 4] = [
+    "pgwake_blocked_sessions",
+    "pgwake_blocked_sessions_capped",
+    "pgwake_long_transactions",
+    "pgwake_long_transactions_capped",
+];
+
+/// The member of a fleet that metrics come from.
+pub(super) struct Source {
+    pub target: String,
+    pub server: String,
+    /// Whether the metrics of the server are taken from it.
+    pub is_first_of_server: bool,
+}
+
 /// The lines of each family, in the text format of Prometheus.
 #[derive(Default)]
-struct Page(BTreeMap<&'static str, String>);
+pub(super) struct Page {
+    lines: BTreeMap<&'static str, String>,
+    source: Option<Source>,
+}
 
 impl Page {
+    pub(super) fn new() -> Self {
+        let mut page = Self::default();
+        page.put("pgwake_build_info", &[VERSION, COMMIT], 1.0);
+        page
+    }
+
+    /// The metrics that follow are those of this member.
+    pub(super) fn set_source(&mut self, source: Source) {
+        self.source = Some(source);
+    }
+
     /// Adds a metric if its value is known. `labels` are the label values, in the order of `Family::labels`.
     fn put(&mut self, name: &str, labels: &[&str], value: impl Into<Option<f64>>) {
-        let Some(value) = value.into() else { return };
+        self.put_of(OF_SERVER.contains(&name), name, labels, value.into());
+    }
+
+    /// In a fleet, a metric of the server has no label `target`, and comes from one of its members.
+    fn put_of(&mut self, is_of_server: bool, name: &str, labels: &[&str], value: Option<f64>) {
+        let Some(value) = value else { return };
+        let place = match &self.source {
+            None => Vec::new(),
+            Some(_) if OF_SESSIONS.contains(&name) => return,
+            Some(source) if is_of_server && !source.is_first_of_server => return,
+            Some(source) if is_of_server => vec![("server", source.server.as_str())],
+            Some(source) => vec![("target", source.target.as_str()), ("server", source.server.as_str())],
+        };
         let Some(family) = family(name).filter(|f| f.labels.len() == labels.len()) else {
             debug_assert!(false, "{name} is not in the table with {} labels", labels.len());
             return;
         };
         let escaped = |v: &str| v.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
-        let pairs = || family.labels.iter().copied().zip(labels);
+        let pairs = || family.labels.iter().copied().zip(labels.iter().copied());
         let old_label = pairs().filter(|(label, _)| *label == "queue").map(|(_, queue)| ("ledger", queue));
-        let pairs = pairs().chain(old_label).map(|(label, v)| format!("{label}=\"{}\"", escaped(v)));
+        let pairs = place
+            .into_iter()
+            .chain(pairs())
+            .chain(old_label)
+            .map(|(label, v)| format!("{label}=\"{}\"", escaped(v)));
         let pairs = pairs.collect::<Vec<_>>().join(",");
         let labels = if pairs.is_empty() { pairs } else { format!("{{{pairs}}}") };
-        let _ = writeln!(self.0.entry(family.name).or_default(), "{name}{labels} {value}");
+        let _ = writeln!(self.lines.entry(family.name).or_default(), "{name}{labels} {value}");
     }
 
-    fn put_flag(&mut self, name: &str, labels: &[&str], on: bool) {
+    pub(super) fn put_flag(&mut self, name: &str, labels: &[&str], on: bool) {
         self.put(name, labels, f64::from(on));
     }
 
@@ -61,13 +120,13 @@ impl Page {
         }
     }
 
-    fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         let filled = FAMILIES.iter().filter_map(|f| {
-            let lines = self.0.get(f.name)?;
+            let lines = self.lines.get(f.name)?;
             Some(format!("# HELP {0} {1}\n# TYPE {0} {2}\n{lines}", f.name, f.help, f.kind()))
         });
         let old = OLD_NAMES.iter().filter_map(|(name, old)| {
-            let lines = self.0.get(name)?.lines().map(|line| line.replacen(name, old, 1) + "\n");
+            let lines = self.lines.get(name)?.lines().map(|line| line.replacen(name, old, 1) + "\n");
             Some(format!(
                 "# HELP {old} The same as {name}.\n# TYPE {old} gauge\n{}",
                 lines.collect::<String>()
@@ -78,8 +137,12 @@ impl Page {
 }
 
 pub(super) fn render(x: &Exporter, mono: Duration) -> String {
-    let mut page = Page::default();
-    page.put("pgwake_build_info", &[VERSION, COMMIT], 1.0);
+    let mut page = Page::new();
+    add_database(&mut page, x, mono);
+    page.text()
+}
+
+pub(super) fn add_database(page: &mut Page, x: &Exporter, mono: Duration) {
     let up = x.is_up(mono);
     page.put_flag("pgwake_up", &[], up);
     page.put("pgwake_samples_total", &[], x.samples as f64);
@@ -97,7 +160,7 @@ pub(super) fn render(x: &Exporter, mono: Duration) -> String {
         page.put("pgwake_wakeups_total", &[channel], *n as f64);
     }
     for (name, queue) in &x.queues {
-        add_worker_totals(&mut page, name, queue);
+        add_worker_totals(page, name, queue);
     }
     if let Some(server) = x.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
@@ -107,11 +170,10 @@ pub(super) fn render(x: &Exporter, mono: Duration) -> String {
             page.put_known(&[], sample, x.backlog(sample));
         }
         for (at, (name, sample)) in x.fresh(mono).enumerate() {
-            add_queue(&mut page, name, x.backlog(sample), sample);
-            add_alerts(&mut page, x, sample, at == 0);
+            add_queue(page, name, x.backlog(sample), sample);
+            add_alerts(page, x, sample, at == 0);
         }
     }
-    page.text()
 }
 
 /// Adds the workers' totals, even while the server is down, because counters must not disappear.
@@ -173,7 +235,11 @@ fn add_alerts(page: &mut Page, x: &Exporter, s: &Sample, is_first: bool) {
         }
         let queue = if is_of_server { "" } else { s.queue.as_str() };
         let labels = [queue, alert.name, alert.level.word()];
-        page.put_flag("pgwake_alert_firing", &labels, phase.is_firing());
-        page.put_flag("pgwake_alert_pending", &labels, matches!(phase, Phase::Pending { .. }));
+        let is_pending = matches!(phase, Phase::Pending { .. });
+        for (name, is_on) in
+            [("pgwake_alert_firing", phase.is_firing()), ("pgwake_alert_pending", is_pending)]
+        {
+            page.put_of(is_of_all_databases(alert), name, &labels, Some(f64::from(is_on)));
+        }
     }
 }

@@ -239,6 +239,33 @@ impl Conninfo {
         Self { dbname: dbname.to_owned(), listen: None, ..self.clone() }
     }
 
+    /// As if `dbname` had been given: the password file is read again, and the LISTEN session follows.
+    pub(crate) fn in_database(&self, dbname: &str) -> Self {
+        let listen = self.listen.as_ref().map(|listen| Box::new(listen.in_database(dbname)));
+        let mut other = Self { listen, ..self.with_database(dbname) };
+        let setting = |name: &str| self.settings.iter().find(|setting| setting.keyword == name);
+        let path = self.pass_file().map(Path::to_owned).or_else(|| {
+            let named = setting("passfile").map(|setting| PathBuf::from(&setting.value));
+            named
+                .or_else(|| Some(std::env::home_dir()?.join(".pgpass")))
+                .filter(|_| self.is_without_password())
+        });
+        if let Some(file) = path.and_then(|path| PassFile::read(&path).ok()) {
+            for endpoint in &mut other.hosts {
+                endpoint.password = None;
+                endpoint.find_password(&file, dbname, &self.user);
+            }
+        }
+        other.settings.retain(|setting| setting.keyword != "dbname");
+        other.add_setting("dbname", shown_name(dbname), Source::Conninfo);
+        other
+    }
+
+    /// `host:port` of each host. Equal texts stand for the same server.
+    pub(crate) fn server(&self) -> String {
+        self.hosts.iter().map(Endpoint::host_and_port).collect::<Vec<_>>().join(",")
+    }
+
     /// The variables with which a child process connects in the same way. They include the password.
     pub(crate) fn as_variables(&self) -> Vec<(&'static str, String)> {
         let is_plain = |setting: &&Setting| !setting.is_secret() && !setting.keyword.starts_with("service");
@@ -279,6 +306,12 @@ impl Conninfo {
         self.hosts.iter().all(|endpoint| endpoint.password.is_none())
     }
 
+    /// The password that [`Conninfo::set_password`] has set.
+    pub(crate) fn typed_password(&self) -> Option<Secret> {
+        let is_typed = self.settings.iter().any(|setting| setting.source == Source::Typed);
+        self.hosts.first().filter(|_| is_typed)?.password.clone()
+    }
+
     /// Sets a password that a person has typed. The LISTEN session gets it too if it has the same role and no password.
     pub fn set_password(&mut self, password: Secret) {
         if let Some(listen) = self.listen.as_deref_mut()
@@ -297,8 +330,7 @@ impl Conninfo {
 
     /// `user@host:port/database`, sanitized for display, without the password.
     pub fn address(&self) -> String {
-        let hosts: Vec<String> = self.hosts.iter().map(Endpoint::host_and_port).collect();
-        self.address_at(&hosts.join(","))
+        self.address_at(&self.server())
     }
 
     /// `user@host:port/database` for one of several hosts. `endpoint` is its `host:port`.

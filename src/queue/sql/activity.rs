@@ -1,5 +1,7 @@
 //! Statements about jobs that can't start or keep coming back, and about a library's workers.
 
+use std::sync::Arc;
+
 use super::history::HistorySource;
 use super::other_states::OtherStatesSource;
 use super::{ID, LibraryBuilder, NAME};
@@ -16,7 +18,7 @@ const MOVED_WITHIN: u32 = 5;
 /// An empty statement is unavailable.
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) struct ActivityStatements {
-    pub history: Vec<HistorySource>,
+    pub history: Vec<Arc<HistorySource>>,
     /// Alternatives, the best first.
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
@@ -64,7 +66,7 @@ impl LibraryBuilder<'_> {
             blocked.push(None);
         }
         ActivityStatements {
-            history: self.history_sources(missing),
+            history: self.history_sources(missing).into_iter().map(Arc::new).collect(),
             held_back: blocked.into_iter().filter_map(|blocked| self.held_back(blocked, missing)).collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
             repeats: self.repeats(missing),

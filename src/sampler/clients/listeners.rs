@@ -30,7 +30,7 @@ fn sql() -> String {
          from (select a.*, h.head, coalesce(encode(h.head, 'escape') ilike '%listen%', false) as mentions
                from pg_stat_activity a, lateral (select {head}) h(head)
                where backend_type = 'client backend' and pid <> pg_backend_pid()
-                 and backend_start is not null and application_name !~ '/(listen|stats)$'
+                 and backend_start is not null and application_name !~ '/(listen|stats|fleet)$'
                  and ($2 is null or greatest(state_change, backend_start) > $2 or pid = any ($1))) a
          where mentions or pid = any ($1) or backend_start > $2
          order by backend_start limit {MAX_SESSIONS}",

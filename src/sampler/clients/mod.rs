@@ -63,7 +63,13 @@ impl ClientWatch {
         self.queues.remove(queue);
     }
 
-    pub(super) async fn ask(&mut self, session: &Session, queues: &[Queue]) -> Answers {
+    /// `follows_sessions`: whether passes come often enough to see listeners and claims of other programs.
+    pub(super) async fn ask(
+        &mut self,
+        session: &Session,
+        queues: &[Queue],
+        follows_sessions: bool,
+    ) -> Answers {
         self.is_behind_pooler = session.is_behind_pooler();
         let Self { listeners, statements, sql_backends, queues: states, .. } = self;
         let state = |queue: &Queue| states.get(queue.name());
@@ -85,12 +91,17 @@ impl ClientWatch {
             if needs_limits { Some(limits::read(session, &relations).await) } else { None }
         };
         let statements = async {
-            if needs_statements {
+            if needs_statements && follows_sessions {
                 statements.refresh(session).await;
             }
         };
-        let (backends, pasts, limits, ()) =
-            join!(listeners.read(session, &sql_backends), pasts, limits, statements);
+        let backends = async {
+            match follows_sessions {
+                true => listeners.read(session, &sql_backends).await,
+                false => Err(Error::NotApplicable("not followed in a fleet".to_owned())),
+            }
+        };
+        let (backends, pasts, limits, ()) = join!(backends, pasts, limits, statements);
         Answers { backends, pasts, limits }
     }
 

@@ -3,6 +3,7 @@
 mod events;
 mod jobs;
 mod page;
+mod queues;
 mod sessions;
 mod workers;
 
@@ -57,6 +58,13 @@ fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     Rect { width: area.width - width, ..area }
 }
 
+/// Draws the verdict of the row that's selected in the table of all queues.
+pub(super) fn draw_verdict_of_row(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    if let Some(row) = ui.app.selected_row() {
+        paint::draw_lines(buf, area, &queues::brief(ui, row, area.width.into(), area.height.into()));
+    }
+}
+
 /// The title and all rows, for a dialog that scrolls.
 pub(super) fn in_full(ui: Ui<'_>, cells: usize) -> (String, Rows) {
     describe(Page::new(ui, cells, MOST_ROWS))
@@ -72,6 +80,7 @@ fn describe(mut page: Page<'_>) -> (String, Rows) {
         List::Workers => app.selected_worker().map(|line| workers::worker(&mut page, line)),
         List::Sessions => app.selected_session().map(|line| sessions::session(&mut page, line)),
         List::Events => app.selected_event().map(|line| events::event(&mut page, line)),
+        List::Queues => app.selected_row().map(|row| queues::row(&mut page, row)),
     };
     if title.is_none() {
         let is_gone = app.table(app.list()).selection.is_gone();

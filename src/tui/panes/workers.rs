@@ -66,4 +66,10 @@ pub(super) fn list_leases(
         let text = format!("{} {} ", fit_middle(&lease.id, cells), fit_middle(name(lease), cells * 2));
         [vec![ui.piece(text, Role::Text)], expiry_bar(ui, &lease.holder, lease.expires, now)].concat()
     });
+    if ui.app.sample().is_some_and(|sample| !sample.has_all_leases()) {
+        page.text(
+            "Of so many leases, only some are read. Enter twice on a worker lists all of its own.",
+            Role::Dim,
+        );
+    }
 }

@@ -41,7 +41,11 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     let listed = s.leases.value().map_or(0, Vec::len) as u64;
     let is_cut = s.counts.running.current().is_some_and(|n| *n > listed);
     if is_cut && listed > 0 && only.is_none() {
-        pieces.push(ui.piece(format!(" · first {} listed", counted(listed, "lease")), Role::Dim));
+        let cut = match s.has_all_leases() {
+            true => format!(" · first {} listed", counted(listed, "lease")),
+            false => " · more are read as you scroll".to_owned(),
+        };
+        pieces.push(ui.piece(cut, Role::Dim));
     }
     pieces
 }

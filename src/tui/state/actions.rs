@@ -38,12 +38,12 @@ pub(super) fn copy_selected(app: &mut App, now: Now) -> Option<Intent> {
         List::Jobs | List::Leases => "the job's id",
         List::Workers => "the worker's name",
         List::Sessions if key.is_some_and(|key| key.token.is_empty()) => "the pid",
-        List::Sessions => "the name",
+        List::Sessions | List::Queues => "the name",
         List::Events => "the event",
     };
     let text = match list {
         List::Events => app.selected_event().map(|line| line.text.clone()),
-        _ => key.map(|key| key.id.clone()),
+        _ => key.map(|key| key.id.clone()).filter(|id| list != List::Queues || !id.is_empty()),
     };
     let Some(text) = text else {
         notice(app, "nothing to copy is selected", now);

@@ -36,7 +36,9 @@ impl SelectedJob {
 impl App {
     /// Whether the screen has a pane in a terminal this wide.
     pub(crate) fn has_pane(&self, columns: u16) -> bool {
-        columns >= PANE_FROM && !matches!(self.screen, Screen::Overview | Screen::WakeUps)
+        columns >= PANE_FROM
+            && !self.board.is_open
+            && !matches!(self.screen, Screen::Overview | Screen::WakeUps)
     }
 
     /// Rows for the charts below the list. They depend only on the terminal, so that the list never jumps.
@@ -59,7 +61,7 @@ impl App {
 }
 
 pub(super) fn open(app: &mut App, now: Now) {
-    if app.screen == Screen::WakeUps || app.table(app.list()).selection.key().is_none() {
+    if app.shows(Screen::WakeUps) || app.table(app.list()).selection.key().is_none() {
         return notice(app, "no row is selected", now);
     }
     app.dialog = Some(Dialog::Details { top: 0 });

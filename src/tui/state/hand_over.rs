@@ -3,12 +3,20 @@
 use super::dialog::Dialog;
 use super::events::{Line, Tone};
 use super::{App, QueueState};
+use crate::diagnosis::FleetView;
+use crate::export;
 use crate::export::report::{Entry, QueueReport, Report};
 use crate::model::{Intent, Now};
 
 /// Shows the report, and copies it.
 pub(super) fn hand_over(app: &mut App, now: Now) -> Intent {
-    let text = report(app, now).markdown();
+    let text = match &app.board.fleet {
+        Some(fleet) => {
+            let view = FleetView { rows: app.board.rows.clone(), ..fleet.clone() };
+            export::fleet::markdown(&view, now.wall, &app.setup.operator)
+        }
+        None => report(app, now).markdown(),
+    };
     app.dialog = Some(Dialog::Report { text: text.clone(), top: 0 });
     Intent::Report(text)
 }

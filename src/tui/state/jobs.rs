@@ -45,7 +45,7 @@ impl App {
         let is_other_id = self.list() == List::Jobs
             && text.parse::<u64>().is_ok()
             && !self.jobs().iter().any(|job| job.id.contains(text));
-        let is_about_jobs = !matches!(self.list(), List::Sessions | List::Events);
+        let is_about_jobs = !matches!(self.list(), List::Sessions | List::Events | List::Queues);
         is_about_jobs && !text.is_empty() && (table.order.is_empty() || is_other_id)
     }
 }

@@ -22,14 +22,23 @@ pub enum List {
     Workers,
     Sessions,
     Events,
+    Queues,
 }
 
 /// Width of the lease expiry column: the bar plus the time left.
 pub const EXPIRY: usize = 16;
 
 impl List {
-    pub const ALL: [Self; 7] =
-        [Self::Types, Self::Causes, Self::Jobs, Self::Leases, Self::Workers, Self::Sessions, Self::Events];
+    pub const ALL: [Self; 8] = [
+        Self::Types,
+        Self::Causes,
+        Self::Jobs,
+        Self::Leases,
+        Self::Workers,
+        Self::Sessions,
+        Self::Events,
+        Self::Queues,
+    ];
 }
 
 pub(super) fn arrange(app: &mut App, list: List) {
@@ -69,6 +78,7 @@ pub(super) fn arrange(app: &mut App, list: List) {
             app.lists[at].arrange(app.sessions.iter(), all);
         }
         List::Events => app.lists[at].arrange(world.log.newest(), all),
+        List::Queues => app.lists[at].arrange(app.board.lines.iter(), all),
     }
 }
 
@@ -208,6 +218,7 @@ impl App {
     /// The list of the current screen that the keys act on.
     pub fn list(&self) -> List {
         match self.screen {
+            _ if self.board.is_open => List::Queues,
             Screen::Overview => self.focus,
             Screen::Jobs if self.jobs.is_some() => List::Jobs,
             Screen::Jobs if self.focus == List::Causes => List::Causes,

@@ -9,6 +9,7 @@
 
 mod actions;
 mod alert_list;
+mod board;
 mod checklist;
 pub mod command_palette;
 mod culprit;
@@ -28,6 +29,7 @@ mod on_record;
 pub mod operation_popup;
 pub mod outcome;
 pub mod playback;
+mod queue_lines;
 mod queues;
 mod rows;
 pub mod selection;
@@ -44,12 +46,14 @@ mod verdict;
 mod world;
 
 pub(super) use alert_list::{AlertList, FOLD};
+pub(super) use board::Board;
 pub(super) use culprit::{Aim, aim_of};
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
 pub(crate) use memory::Memory;
 pub use playback::Playing;
-pub use setup::{Setup, WorkerSetup};
+pub(super) use queue_lines::QueueLine;
+pub use setup::{FleetPart, Setup, WorkerSetup};
 pub use time::Past;
 pub use update::update;
 pub(super) use verdict::VerdictText;
@@ -65,8 +69,8 @@ use crate::config::Keymap;
 use crate::config::keys::{Key, Scope};
 use crate::diagnosis::headline::{self, Diagnosis, Inputs};
 use crate::diagnosis::series::Series;
-use crate::diagnosis::{Finding, Judged};
-use crate::model::{Event, LinkState, Now, QueueFacts, Sample};
+use crate::diagnosis::{Finding, FleetView, Judged};
+use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample};
 use crate::tui::state::lists::{List, arrange};
 use dialog::Dialog;
 use events::refusal_text;
@@ -100,6 +104,8 @@ pub enum Msg {
     Tick,
     /// New position of the replay.
     Playing(Playing),
+    /// The newest state of the fleet.
+    Fleet(Box<FleetView>),
 }
 
 /// Screen rows that a full-height list can't use: four lines at the top, the frame, the column headers and the footer.
@@ -124,6 +130,8 @@ pub struct App {
     chosen_table: Option<String>,
     /// The queue that the sampler was last asked to read between passes.
     announced: Option<String>,
+    /// How many leases the sampler was last asked to list.
+    lease_detail: LeaseDetail,
     screen: Screen,
     size: (u16, u16),
     dialog: Option<Dialog>,
@@ -151,12 +159,19 @@ pub struct App {
     pub slow: Option<(Duration, DateTime<Utc>)>,
     verdict_room: verdict::Room,
     selected_job: details::SelectedJob,
+    board: Board,
+    /// Whether going back from the Overview leads to the table of all queues.
+    came_from_board: bool,
     quit: bool,
+    /// The dashboard ends, and the table of its fleet returns.
+    goes_back: bool,
 }
 
 impl App {
     pub fn new(setup: Setup) -> Self {
-        Self { setup, size: (80, 24), ..Self::default() }
+        let mut app = Self { setup, size: (80, 24), ..Self::default() };
+        app.board.is_open = app.is_fleet();
+        app
     }
 
     pub fn setup(&self) -> &Setup {
@@ -216,6 +231,11 @@ impl App {
         self.screen
     }
 
+    /// Whether this screen is the current one, and the table of all queues doesn't cover it.
+    pub(crate) fn shows(&self, screen: Screen) -> bool {
+        self.screen == screen && !self.board.is_open
+    }
+
     pub fn dialog(&self) -> Option<&Dialog> {
         self.dialog.as_ref()
     }
@@ -234,9 +254,24 @@ impl App {
         self.quit
     }
 
+    pub(crate) fn goes_back(&self) -> bool {
+        self.goes_back
+    }
+
+    pub(crate) fn theme_name(&self) -> Option<&String> {
+        self.setup.themes.get(self.theme % self.setup.themes.len().max(1))
+    }
+
+    /// Prepares the table of a fleet for being shown again. The first of the themes will be the one in use.
+    pub(crate) fn resume(&mut self, opening: Option<String>) {
+        (self.theme, self.board.opening) = (0, opening);
+    }
+
     pub fn offers(&self, scope: Scope) -> bool {
         match scope {
             Scope::Everywhere => true,
+            Scope::Replay => self.playing.is_some(),
+            _ if self.board.is_open => false,
             Scope::Leases => matches!(self.screen, Screen::Overview | Screen::Leases | Screen::Workers),
             Scope::Types => matches!(self.list(), List::Types | List::Causes | List::Jobs | List::Leases),
             Scope::Jobs => self.list() == List::Jobs,
@@ -246,7 +281,6 @@ impl App {
             Scope::Sessions => self.screen == Screen::Sessions,
             Scope::WakeUps => self.screen == Screen::WakeUps,
             Scope::Demo => !self.setup.faults.is_empty(),
-            Scope::Replay => self.playing.is_some(),
         }
     }
 
@@ -303,19 +337,25 @@ impl App {
     /// Whether work gets done, and if not, why and since when.
     pub fn diagnosis(&self, now: Now) -> Diagnosis {
         let mut found = self.diagnosis_of(self.queue().unwrap_or(&QueueState::default()), now);
-        if let Some(since) = found.since {
-            let server_now = self.server_now(now);
-            let local = since.at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s));
-            let format = if server_now - since.at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
-            let since = since.describe(&local.format(format).to_string(), server_now);
-            found.detail = format!("{since} · {}", found.detail);
-        }
+        found.detail = self.dated_detail(&found, self.server_now(now));
         found
     }
 
+    /// A verdict's detail, with the start of its problem in front.
+    pub(crate) fn dated_detail(&self, found: &Diagnosis, server_now: DateTime<Utc>) -> String {
+        let Some(since) = found.since else { return found.detail.clone() };
+        let local = since.at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s));
+        let format = if server_now - since.at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
+        format!("{} · {}", since.describe(&local.format(format).to_string(), server_now), found.detail)
+    }
+
     fn diagnosis_of(&self, queue: &QueueState, now: Now) -> Diagnosis {
+        self.judge(queue, now, headline::diagnose)
+    }
+
+    fn judge<T>(&self, queue: &QueueState, now: Now, judge: impl FnOnce(&Inputs<'_>) -> T) -> T {
         let mono = self.shown_now(now).mono;
-        headline::diagnose(&Inputs {
+        judge(&Inputs {
             facts: queue.facts(&self.setup, mono),
             alerts: &queue.alerts,
             series: &queue.series,
@@ -369,7 +409,9 @@ pub(super) fn change_filter(app: &mut App, change: impl FnOnce(&mut String)) {
     change(filter);
     *filter = filter.chars().take(MAX_FILTER_CHARS).collect();
     // a person who types a filter looks for another row
-    if app.typing {
+    if app.typing && list == List::Queues {
+        app.table_mut(list).selection = selection::Selection::default();
+    } else if app.typing {
         app.table_mut(list).selection.release();
     }
     arrange(app, list);

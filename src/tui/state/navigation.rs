@@ -5,9 +5,11 @@ use super::jobs::{open_cause, open_job, open_selected_job, open_type};
 use super::lists::{List, arrange};
 use super::selection::Selection;
 use super::table::Table;
-use super::{App, LIST_CHROME, Screen, arrange_lists, change_filter, notice};
+use super::{App, LIST_CHROME, Screen, arrange_lists, board, change_filter, notice};
+use crate::config::keys::Action;
 use crate::diagnosis::find;
-use crate::model::{Intent, Now};
+use crate::diagnosis::queue_row::RowKind;
+use crate::model::{Intent, Now, Place};
 
 /// Moves the cursor to a row without scrolling, or opens the row if the cursor is there. `top` is the first visible row.
 pub(super) fn select_row(app: &mut App, list: List, row: usize, top: usize, now: Now) -> Option<Intent> {
@@ -45,7 +47,7 @@ pub(super) fn next_list(app: &mut App) {
 
 /// Shows a screen. Unless the user has moved the cursor, it returns to the first row, which is the most urgent.
 pub(super) fn show_screen(app: &mut App, screen: Screen) {
-    app.screen = screen;
+    (app.screen, app.board.is_open) = (screen, false);
     if screen == Screen::Jobs {
         (app.focus, app.jobs) = (List::Types, None);
     }
@@ -55,12 +57,16 @@ pub(super) fn show_screen(app: &mut App, screen: Screen) {
 }
 
 pub(super) fn switch_screen(app: &mut App, by: usize) {
+    if std::mem::take(&mut app.board.is_open) {
+        return;
+    }
     let at = Screen::ALL.iter().position(|s| *s == app.screen).unwrap_or(0);
     app.screen = Screen::ALL[(at + by) % Screen::ALL.len()];
 }
 
 pub(super) fn page_height(app: &App) -> isize {
-    let taken = LIST_CHROME + app.rows_below_list(app.size) + app.verdict_rows(app.size).saturating_sub(1);
+    let above = app.verdict_rows(app.size).saturating_sub(1) + u16::from(app.has_trouble_elsewhere());
+    let taken = LIST_CHROME + if app.board.is_open { 1 } else { app.rows_below_list(app.size) + above };
     isize::try_from(app.size.1.saturating_sub(taken).max(1)).unwrap_or(1)
 }
 
@@ -105,6 +111,7 @@ fn show_order(app: &mut App, list: List, now: Now) {
 
 pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
     match app.list() {
+        List::Queues => return open_row(app, now),
         List::Types => return open_type(app, now),
         List::Causes => return open_cause(app, now),
         List::Jobs | List::Leases => return open_selected_job(app, false, now),
@@ -139,6 +146,43 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
     None
 }
 
+/// Opens the dashboard of the selected row in the table of all queues, or folds or unfolds the healthy ones.
+fn open_row(app: &mut App, now: Now) -> Option<Intent> {
+    let row = app.selected_row()?;
+    let place = Place { target: row.target.clone(), queue: row.queue.clone() };
+    if row.kind == RowKind::Healthy {
+        app.board.is_unfolded ^= true;
+        return None;
+    }
+    if app.is_fleet() {
+        app.board.opening = Some(place.target.clone());
+        return Some(Intent::Open(Some(place)));
+    }
+    let at = app.world().queues.iter().position(|queue| queue.name == place.queue);
+    show_queue(app, at.unwrap_or(app.current));
+    show_screen(app, Screen::Overview);
+    app.came_from_board = true;
+    super::verdict::measure(app, now);
+    None
+}
+
+/// Shows the table of all queues. In a fleet, that's the fleet's table, so this dashboard ends.
+pub(super) fn show_all_queues(app: &mut App, now: Now) -> Option<Intent> {
+    if !app.is_in_fleet() {
+        if !app.board.is_open {
+            board::open(app);
+        }
+        return None;
+    }
+    if app.world.worker.is_on() {
+        let key = app.keys().key_text(Action::Worker);
+        notice(app, format!("the worker would end with this dashboard; stop it first with {key}"), now);
+        return None;
+    }
+    (app.quit, app.goes_back) = (true, true);
+    Some(Intent::Quit)
+}
+
 pub(super) fn show_leases_of(app: &mut App, name: String) {
     app.only_holder = Some(name);
     app.screen = Screen::Leases;
@@ -146,12 +190,16 @@ pub(super) fn show_leases_of(app: &mut App, name: String) {
     arrange_lists(app);
 }
 
-pub(super) fn go_back(app: &mut App, now: Now) {
+pub(super) fn go_back(app: &mut App, now: Now) -> Option<Intent> {
     let list = app.list();
-    if app.frozen.is_some() {
+    if app.board.opening.take().is_some() {
+        return Some(Intent::Open(None));
+    } else if app.frozen.is_some() {
         toggle_freeze(app, now);
     } else if !app.table(list).filter.is_empty() {
         change_filter(app, String::clear);
+    } else if app.board.is_open {
+        (app.board.is_open, app.board.is_unfolded, app.came_from_board) = (app.is_fleet(), false, false);
     } else if (app.screen == Screen::Jobs
         && (app.jobs.take().is_some() || std::mem::take(&mut app.focus) == List::Causes))
         || (app.screen == Screen::Leases && app.only_holder.take().is_some())
@@ -159,7 +207,12 @@ pub(super) fn go_back(app: &mut App, now: Now) {
         arrange_lists(app);
     } else if app.screen != Screen::Overview {
         app.screen = Screen::Overview;
+    } else if app.is_in_fleet() {
+        return show_all_queues(app, now);
+    } else {
+        app.board.is_open = app.came_from_board;
     }
+    None
 }
 
 pub(super) fn toggle_freeze(app: &mut App, now: Now) {
@@ -189,7 +242,9 @@ pub(super) fn show_queue(app: &mut App, at: usize) {
     app.awaited = None;
     app.only_holder = None;
     app.jobs = None;
+    let all_queues = std::mem::take(app.table_mut(List::Queues));
     app.lists = Default::default();
+    *app.table_mut(List::Queues) = all_queues;
     arrange_lists(app);
 }
 

@@ -1,18 +1,39 @@
 //! Follows the list of queues: drops those that are gone, and keeps the selection on the same queue.
 
+use super::lists::List;
 use super::navigation::show_queue;
-use super::{App, Dialog, arrange_lists, notice};
-use crate::model::{FEW_QUEUES, Intent, Now, QueueFacts};
+use super::{App, Dialog, Screen, arrange_lists, notice};
+use crate::model::{Intent, LeaseDetail, Now, QueueFacts};
 
-/// Asks the sampler to keep the shown queue fresh, if there are many and another one is shown.
+/// Tells the samplers which of several queues is shown. They read the others less often.
 pub(super) fn announce_shown(app: &mut App) -> Option<Intent> {
-    let is_needed = app.world.queues.len() > FEW_QUEUES && app.playing.is_none();
+    let is_needed = app.world.queues.len() > 1 && app.playing.is_none();
     let shown = app.queue().filter(|_| is_needed).map(|queue| &queue.name);
     if shown == app.announced.as_ref() {
         return None;
     }
     app.announced = shown.cloned();
     Some(Intent::Show { queue: app.announced.clone() })
+}
+
+/// Of thousands of leases, the samplers list only as many as the screen needs.
+pub(super) fn announce_leases(app: &mut App) -> Option<Intent> {
+    let is_partial = app.sample().is_some_and(|sample| !sample.has_all_leases());
+    let table = app.table(List::Leases);
+    let needs_all = app.only_holder.is_some()
+        || !table.filter.is_empty()
+        || table.sort.is_some()
+        || table.reverse
+        || table.selection.row() + usize::from(app.size.1) > LeaseDetail::FIRST_PAGES;
+    let detail = match app.screen {
+        _ if app.board.is_open => LeaseDetail::Few,
+        Screen::Leases if !is_partial && app.lease_detail == LeaseDetail::Few => LeaseDetail::Few,
+        Screen::Leases if needs_all => LeaseDetail::All,
+        Screen::Leases => LeaseDetail::FirstPages,
+        _ => LeaseDetail::Few,
+    };
+    let is_new = app.playing.is_none() && std::mem::replace(&mut app.lease_detail, detail) != detail;
+    is_new.then_some(Intent::Leases(detail))
 }
 
 /// Makes the dashboard's queues match the server's list. Call it before the new server is stored.

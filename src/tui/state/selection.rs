@@ -39,6 +39,11 @@ impl Selection {
         self.key.is_some() && !self.present
     }
 
+    /// Whether a person has put the cursor where it is.
+    pub(super) fn is_on_purpose(&self) -> bool {
+        self.is_chosen || self.held
+    }
+
     /// Row of the selected item, or its last known row if it has left the list.
     pub fn row(&self) -> usize {
         self.row

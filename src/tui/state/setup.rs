@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Keymap, Thresholds};
-use crate::model::Fault;
+use crate::model::{Fault, Place};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -12,6 +12,15 @@ pub enum WorkerSetup {
     Available { handler: String },
     /// No worker can run. `how` says how to configure one.
     Unavailable { how: String },
+}
+
+/// What a screen shows of a fleet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FleetPart {
+    /// The table of all members' queues.
+    Table,
+    /// The dashboard that was opened from a row of that table.
+    Member(Place),
 }
 
 /// Options of the dashboard. Every recording starts with them.
@@ -49,6 +58,8 @@ pub struct Setup {
     /// User and host of the person at this dashboard.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub operator: String,
+    #[serde(skip)]
+    pub fleet: Option<FleetPart>,
 }
 
 impl Default for Setup {
@@ -76,6 +87,7 @@ impl Setup {
             utc_offset_s: 0,
             show_payloads: false,
             operator: String::new(),
+            fleet: None,
         }
     }
 }

@@ -31,8 +31,9 @@ fn compare_texts(a: &str, b: &str) -> Ordering {
 
 /// Column that only exists if the table contains several named queues.
 pub const QUEUE: &str = "queue";
+pub(super) const LABEL: &str = "label";
 /// Headers of the columns that are shown only while a row has a value for them.
-pub(crate) const ON_DEMAND: [&str; 3] = [QUEUE, "blocked", "cancelled"];
+pub(crate) const ON_DEMAND: [&str; 4] = [QUEUE, LABEL, "blocked", "cancelled"];
 
 /// A column of a list with rows of type `R`.
 pub struct Column<R: 'static> {

@@ -10,15 +10,16 @@ use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jo
 use super::lists::{List, arrange};
 use super::navigation::{
     FEW, go_back, move_cursor, next_list, next_queue, open_selected, page_height, reverse_list, select_row,
-    show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze, toggle_slow_motion,
+    show_all_queues, show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze,
+    toggle_slow_motion,
 };
 use super::on_record::{log_changes, on_audited, on_last_hour};
 use super::outcome::{Item, Outcome};
-use super::queues::{announce_shown, follow_queues};
+use super::queues::{announce_leases, announce_shown, follow_queues};
 use super::tables::{explain_table, on_table_event};
 use super::time::step_in_time;
-use super::{AlertList, App, JobsView, Msg, QueueState, Screen};
-use super::{alert_list, culprit, details, start_operation, verdict};
+use super::{AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen};
+use super::{alert_list, board, culprit, details, start_operation, verdict};
 use crate::config::keys::{Action, Key};
 use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
@@ -27,7 +28,15 @@ use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
 /// Handles one message. The caller carries out the returned intents.
 pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
-    let was_watching = app.screen == Screen::WakeUps;
+    let was_watching = app.shows(Screen::WakeUps);
+    // Wake-ups and the like come in storms.
+    let changes_board = match &msg {
+        Msg::Event(event) => matches!(**event, Event::Sample(_) | Event::Link(_)),
+        _ => true,
+    };
+    if matches!(msg, Msg::Key(_) | Msg::Scroll(_) | Msg::Row { .. } | Msg::Head(..)) {
+        board::note_key(app, now);
+    }
     let changes_verdict = match &msg {
         Msg::Event(event) => match &**event {
             Event::Sample(sample) => app.queue().is_none_or(|queue| queue.name == sample.queue),
@@ -40,12 +49,16 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     if changes_verdict {
         verdict::measure(app, now);
     }
+    if changes_board {
+        board::refresh(app, now);
+    }
     intents.extend(details::read_selected_job(app, now));
-    let on = app.screen == Screen::WakeUps;
+    let on = app.shows(Screen::WakeUps);
     if on != was_watching {
         intents.push(Intent::Watch { on });
     }
     intents.extend(announce_shown(app));
+    intents.extend(announce_leases(app));
     intents
 }
 
@@ -78,6 +91,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Head(list, column) if app.dialog.is_none() => sort_by(app, list, column),
         Msg::Row { .. } | Msg::Head(..) | Msg::Click(..) => {}
         Msg::Resize(width, height) => app.size = (width, height),
+        Msg::Fleet(view) => return board::on_fleet(app, *view).into_iter().collect(),
         Msg::Playing(playing) => app.playing = Some(playing),
     }
     Vec::new()
@@ -108,9 +122,8 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             }
             on_link(&mut app.world, link, now);
             Palette::relist_queues(app);
-            // with many queues, let the user pick one first
-            if first && app.world.queues.len() > FEW && app.dialog.is_none() {
-                app.dialog = Some(Dialog::Palette(Palette::of_queues(app)));
+            if first {
+                choose_first_queue(app);
             }
         }
         Event::Listen(listen) => on_listen(world, listen, now),
@@ -159,6 +172,16 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
     intents
 }
 
+/// Shows the queue whose row was opened. Otherwise, with many queues, it lets the user pick one first.
+fn choose_first_queue(app: &mut App) {
+    if let Some(FleetPart::Member(place)) = &app.setup.fleet {
+        let at = app.world.queues.iter().position(|queue| queue.name == place.queue);
+        super::navigation::show_queue(app, at.unwrap_or(0));
+    } else if app.world.queues.len() > FEW && app.dialog.is_none() && !app.board.is_open {
+        app.dialog = Some(Dialog::Palette(Palette::of_queues(app)));
+    }
+}
+
 fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
     let is_shown = if let Some(Dialog::Operation(popup)) = &mut app.dialog {
         popup.answer(event);
@@ -168,6 +191,7 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
     };
     match event {
         ActionEvent::Refused { what, why } => {
+            app.board.opening = None;
             // the worker couldn't start
             if app.world.worker == Embedded::Starting {
                 app.world.worker = Embedded::Off { trouble: Some(why.clone()) };
@@ -218,12 +242,21 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         return type_filter(app, key, now);
     }
     let Some(action) = app.keys().lookup(key, |scope| app.offers(scope)) else {
+        if app.board.is_open {
+            return app
+                .keys()
+                .lookup(key, |scope| scope.place().is_some())
+                .and_then(|_| open_first(app, now));
+        }
         let elsewhere = app.keys().lookup(key, |scope| scope.place().is_some());
         let binding = elsewhere.and_then(|action| app.keys().binding(action));
         let place = binding.and_then(|b| Some(format!("{key} ({}) works {}", b.short, b.scope.place()?)));
         place.into_iter().for_each(|text| notice(app, text, now));
         return None;
     };
+    if !app.allows(action) {
+        return open_first(app, now);
+    }
     if action.is_about_a_row() {
         let list = app.list();
         let table = app.table_mut(list);
@@ -236,6 +269,12 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         table.selection.hold();
     }
     on_action_key(app, action, now)
+}
+
+fn open_first(app: &mut App, now: Now) -> Option<Intent> {
+    let key = app.keys().key_text(Action::Open);
+    notice(app, format!("this key works in the dashboard of a queue; {key} opens it"), now);
+    None
 }
 
 /// Handles keys while the user types a filter. Arrow and page keys still move the cursor.
@@ -348,8 +387,9 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Earlier | Action::Later | Action::MuchEarlier | Action::MuchLater => {
             step_in_time(app, action, now);
         }
-        Action::Back if app.world.guide.is_some() => return close_guide(app, now),
-        Action::Back => go_back(app, now),
+        Action::Back if app.world.guide.is_some() && !app.board.is_open => return close_guide(app, now),
+        Action::Back => return go_back(app, now),
+        Action::Queues => return show_all_queues(app, now),
         Action::Freeze => toggle_freeze(app, now),
         Action::SampleFaster => return change_interval(app, true, now),
         Action::SampleSlower => return change_interval(app, false, now),

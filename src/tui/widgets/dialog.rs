@@ -18,7 +18,10 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
     let room = usize::from(area.height.saturating_sub(2));
     let (title, rows, role) = match dialog {
         Dialog::Help { top } => {
-            let title = format!("Keys on the {} screen", ui.app.screen().title());
+            let title = match ui.app.board() {
+                Some(_) => "Keys in the table of all queues".to_owned(),
+                None => format!("Keys on the {} screen", ui.app.screen().title()),
+            };
             (title, help_rows(ui, *top, cells, room), Role::Focus)
         }
         Dialog::Palette(palette) => return super::command_palette::draw(ui, buf, area, palette),
@@ -109,7 +112,8 @@ fn help_rows(ui: Ui<'_>, top: usize, cells: usize, room: usize) -> Rows {
     let mut push = |name: &str, role: Role, meaning: &str| {
         rows.push(vec![ui.piece(format!("{} ", fit(name, 11)), role), ui.piece(meaning, Role::Text)]);
     };
-    for b in ui.app.keys().iter().filter(|b| ui.app.offers(b.scope) && !b.keys.is_empty()) {
+    let bound = ui.app.keys().iter().filter(|b| !b.keys.is_empty());
+    for b in bound.filter(|b| ui.app.offers(b.scope) && ui.app.allows(b.action)) {
         push(&b.keys_text(), Role::Key, b.help);
     }
     push("", Role::Text, "");
@@ -129,6 +133,10 @@ fn help_rows(ui: Ui<'_>, top: usize, cells: usize, room: usize) -> Rows {
 /// The purpose of the current screen, and what Enter does there.
 fn describe_screen(ui: Ui<'_>) -> &'static str {
     match ui.app.screen() {
+        _ if ui.app.board().is_some() => {
+            "All queues, worst first. \"age\" is the time since the numbers were read. Rows keep their places for \
+             15 s after a key. Enter opens a queue's dashboard, and Esc returns from there."
+        }
         Screen::Overview => {
             "Is work getting done, and if not, why? It shows the most important parts of the other screens. Enter opens the \
              selected row."

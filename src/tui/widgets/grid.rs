@@ -101,13 +101,16 @@ impl<R: Row> Grid<'_, R> {
                 _ => "  ",
             };
             let mut x = paint::draw_text(buf, inner.x, y, 2, mark, ui.style(Role::Accent));
-            for (cell, w) in cells(row, &widths).into_iter().zip(&widths) {
+            let cells = cells(row, &widths);
+            // a single cell spans all columns
+            let whole = [usize::from(inner.width)];
+            for (cell, w) in cells.iter().zip(if cells.len() == 1 { &whole[..] } else { &widths }) {
                 let Ok(w) = u16::try_from(*w) else { break };
                 if w == 0 {
                     continue;
                 }
                 let room = w.min(inner.right().saturating_sub(x));
-                paint::draw_line(buf, x, y, room, &cell);
+                paint::draw_line(buf, x, y, room, cell);
                 x = x.saturating_add(w + 1).min(inner.right());
             }
             if selected {

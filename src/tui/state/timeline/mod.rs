@@ -250,7 +250,7 @@ impl App {
     pub fn is_moving(&self, now: Now) -> bool {
         let shown = TimeDelta::seconds(20);
         let steps = self.queue().map(|queue| &queue.steps);
-        self.screen == Screen::WakeUps
+        self.shows(Screen::WakeUps)
             && self.frozen.is_none()
             && steps.is_some_and(|steps| steps.is_active(self.steps_until(now) - shown))
     }

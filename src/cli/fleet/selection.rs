@@ -1,0 +1,235 @@
+//! Chooses the targets of a fleet, and resolves their connection settings. It never waits for one of several targets.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use tokio::sync::watch;
+use wildmatch::WildMatch;
+
+use super::FleetArgs;
+use crate::cli::{
+    Connect, Failure, print_warnings, profiles_of_target, resolve_conninfo, resolve_quietly, settings,
+};
+use crate::config::{Settings, Target};
+use crate::model::{FleetEvent, FleetSink, Member, MemberKind, Outage, OutageKind};
+use crate::postgres::Conninfo;
+use crate::queue::profile::Profile;
+use crate::sampler::{FleetSetup, Origin};
+use crate::text::{clean, did_you_mean};
+
+/// Who looks decides which tables count as queues, as it does for one database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Purpose {
+    Screen,
+    Status,
+    Monitoring,
+}
+
+pub(in crate::cli) struct Selection {
+    /// The pattern or the server. Empty: all targets.
+    pub title: String,
+    pub setup: FleetSetup,
+    /// One for each origin of `setup`.
+    pub(super) chosen: Vec<Chosen>,
+    /// Targets whose settings can't be used.
+    broken: Vec<(Member, Outage)>,
+    pub fallback_s: f64,
+}
+
+/// What it takes to open the dashboard of an origin's member.
+pub(super) struct Chosen {
+    pub target: Option<Target>,
+    /// The connection string on the command line.
+    pub text: Option<String>,
+    pub conninfo: watch::Sender<Conninfo>,
+}
+
+/// A target, and the databases that are wanted if it stands for a whole server.
+struct Wanted {
+    target: Option<Target>,
+    text: Option<String>,
+    databases: Option<Vec<WildMatch>>,
+    prefix: String,
+}
+
+impl Selection {
+    /// `text` is the command's connection string.
+    pub(in crate::cli) fn find(
+        connect: &Connect,
+        text: Option<String>,
+        args: &FleetArgs,
+        purpose: Purpose,
+    ) -> Result<Self, Failure> {
+        let found = settings::load(connect)?;
+        let pattern = args.fleet.as_deref().unwrap_or("*");
+        if parts(pattern).next().is_none() {
+            return Err(Failure::usage(
+                "--fleet: the pattern is empty; leave out the = to watch all targets",
+            ));
+        }
+        let mut selection = Self::empty(&found.settings, purpose);
+        selection.title = if pattern == "*" { String::new() } else { clean(pattern) };
+        if args.each_database {
+            let target = settings::find_target(connect, text.as_deref())?;
+            let profiles = profiles(connect, target.as_ref(), purpose)?;
+            let conninfo = resolve_conninfo(connect, text.clone(), None)?;
+            let name = target.as_ref().map_or_else(|| conninfo.server(), |target| target.name.clone());
+            selection.title = format!("{name} {}", selection.title).trim_end().to_owned();
+            let databases = Some(parts(pattern).map(WildMatch::new).collect());
+            selection.add(Wanted { target, text, databases, prefix: String::new() }, conninfo, profiles);
+            return Ok(selection);
+        }
+        ensure_no_place(connect, text.as_deref())?;
+        let mut known = HashMap::from([(Vec::new(), profiles(connect, None, purpose)?)]);
+        for wanted in matching_targets(&found, pattern)? {
+            let Some(target) = wanted.target.clone() else { continue };
+            let resolved = resolve_quietly(connect, Some(&target), None, None).and_then(|conninfo| {
+                if !known.contains_key(&target.profiles) {
+                    known.insert(target.profiles.clone(), profiles(connect, Some(&target), purpose)?);
+                }
+                Ok((conninfo, known[&target.profiles].clone()))
+            });
+            match resolved {
+                Ok((conninfo, profiles)) => selection.add(wanted, conninfo, profiles),
+                Err(failure) => selection.broken.push(broken(target, &failure)),
+            }
+        }
+        let warnings = selection.chosen.iter().flat_map(|it| it.conninfo.borrow().warnings.clone());
+        print_warnings(&Vec::from_iter(warnings.collect::<BTreeSet<_>>()));
+        Ok(selection)
+    }
+
+    /// All databases of the demo's server.
+    pub(in crate::cli) fn of_demo(settings: &Settings, conninfo: Conninfo) -> Result<Self, Failure> {
+        let target =
+            Target { name: "demo".to_owned(), label: Some("DEMO".to_owned()), ..Target::default() };
+        let mut selection =
+            Self { title: target.name.clone(), ..Self::empty(settings, Purpose::Monitoring) };
+        let databases = Some(vec![WildMatch::new("*")]);
+        let wanted = Wanted { target: Some(target), text: None, databases, prefix: String::new() };
+        let profiles = [Profile::find("jobs")?, Profile::find("outbox")?];
+        selection.add(wanted, conninfo, profiles.map(|it| Profile { optional: true, ..it }).into());
+        Ok(selection)
+    }
+
+    fn empty(settings: &Settings, purpose: Purpose) -> Self {
+        let setup = FleetSetup {
+            origins: Vec::new(),
+            settings: settings.fleet,
+            sampling: settings.sampling,
+            thresholds: settings.thresholds,
+            limits: settings.limits.clone(),
+            guesses: purpose != Purpose::Monitoring,
+        };
+        let fallback_s = settings.worker.fallback.as_secs_f64();
+        Self { title: String::new(), setup, chosen: Vec::new(), broken: Vec::new(), fallback_s }
+    }
+
+    fn add(&mut self, wanted: Wanted, conninfo: Conninfo, profiles: Arc<[Profile]>) {
+        let Wanted { target, text, databases, prefix } = wanted;
+        let server = clean(&conninfo.server());
+        let name = target.as_ref().map_or_else(|| server.clone(), |target| target.name.clone());
+        let member = Member {
+            name: if databases.is_some() { format!("{name}/*") } else { name },
+            server,
+            origin: self.chosen.len(),
+            kind: if databases.is_some() { MemberKind::List } else { MemberKind::Named },
+            label: target.as_ref().and_then(|target| target.label.clone()),
+            bar: target.as_ref().and_then(|target| target.bar.clone()),
+        };
+        let (sender, conninfo) = watch::channel(conninfo);
+        let patterns = databases.unwrap_or_default();
+        self.setup.origins.push(Origin { member, conninfo, profiles, prefix, patterns });
+        self.chosen.push(Chosen { target, text, conninfo: sender });
+    }
+
+    /// Tells `sink` of all origins, so that it never seems complete before the first answer.
+    pub(in crate::cli) fn announce(&self, sink: &dyn FleetSink) {
+        for member in self.setup.origins.iter().map(|origin| &origin.member) {
+            sink.emit(&member.name, FleetEvent::Joined(member.clone()));
+        }
+        for (member, outage) in &self.broken {
+            sink.emit(&member.name, FleetEvent::Joined(member.clone()));
+            sink.emit(&member.name, FleetEvent::Failed(outage.clone()));
+        }
+    }
+}
+
+fn profiles(
+    connect: &Connect,
+    target: Option<&Target>,
+    purpose: Purpose,
+) -> Result<Arc<[Profile]>, Failure> {
+    let mut profiles = profiles_of_target(connect, target)?;
+    if purpose == Purpose::Screen {
+        profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
+    }
+    Ok(profiles.into())
+}
+
+fn parts(pattern: &str) -> impl Iterator<Item = &str> {
+    pattern.split(',').map(str::trim).filter(|part| !part.is_empty())
+}
+
+/// Without `--each-database`, the configuration file alone says where to connect.
+fn ensure_no_place(connect: &Connect, text: Option<&str>) -> Result<(), Failure> {
+    if text.is_some() || [&connect.host, &connect.port, &connect.dbname].iter().any(|it| it.is_some()) {
+        return Err(Failure::usage(
+            "--fleet takes its targets from the configuration file; write a pattern as --fleet=PATTERN, or add \
+             --each-database for all databases of this server",
+        ));
+    }
+    if connect.password {
+        return Err(Failure::usage(
+            "--password: a fleet has many passwords; use a password file, or open a row to type one",
+        ));
+    }
+    Ok(())
+}
+
+/// A part of the pattern is `TARGET`, or `TARGET/DATABASE` for a target with `each_database`.
+fn matching_targets(found: &settings::LoadedSettings, pattern: &str) -> Result<Vec<Wanted>, Failure> {
+    let targets = &found.settings.targets;
+    let place =
+        found.path.as_ref().map_or("the configuration file".to_owned(), |it| it.display().to_string());
+    if targets.is_empty() {
+        return Err(Failure::usage(format!(
+            "--fleet: there are no targets in {place}; add some, or watch one server with --each-database"
+        )));
+    }
+    // The databases of `target` that this part asks for.
+    let asked = |part: &str, target: &Target| {
+        let part = part.strip_prefix('@').unwrap_or(part);
+        let (name, databases) =
+            part.split_once('/').map_or((part, None), |(name, rest)| (name, Some(rest)));
+        let fits =
+            WildMatch::new(name).matches(&target.name) && (target.each_database || databases.is_none());
+        fits.then(|| WildMatch::new(databases.unwrap_or("*")))
+    };
+    if let Some(part) = parts(pattern).find(|part| targets.iter().all(|it| asked(part, it).is_none())) {
+        let near = did_you_mean(part, targets.iter().map(|target| target.name.as_str()));
+        let how = "use * for any text, and TARGET/DATABASE for databases of a target with each_database";
+        let advice = if near.is_empty() { format!("; {how}") } else { near };
+        return Err(Failure::usage(format!(
+            "--fleet: no target in {place} matches {}{advice}",
+            clean(part)
+        )));
+    }
+    let wanted = |target: &Target| {
+        let databases: Vec<WildMatch> = parts(pattern).filter_map(|part| asked(part, target)).collect();
+        (!databases.is_empty()).then(|| Wanted {
+            target: Some(target.clone()),
+            text: None,
+            databases: target.each_database.then_some(databases),
+            prefix: format!("{}/", target.name),
+        })
+    };
+    Ok(targets.iter().filter_map(wanted).collect())
+}
+
+fn broken(target: Target, failure: &Failure) -> (Member, Outage) {
+    let Target { name, label, bar, .. } = target;
+    let member = Member { name, origin: usize::MAX, label, bar, ..Member::default() };
+    let reason = "its settings are wrong".to_owned();
+    (member, Outage { kind: OutageKind::Database, reason, detail: clean(&failure.line), retry_in: None })
+}

@@ -1,0 +1,73 @@
+//! What is known about a fleet, with the clock that dates it.
+
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
+
+use super::selection::Selection;
+use crate::diagnosis::{Fleet, FleetView};
+use crate::model::{FleetEvent, FleetSink};
+use crate::sampler::{FleetSetup, watch_fleet};
+use crate::worker::time_asleep;
+
+/// How often a command that looks once asks whether all members have answered.
+const BETWEEN_ASKS: Duration = Duration::from_millis(50);
+
+pub(in crate::cli) struct State {
+    fleet: Mutex<Fleet>,
+    start: Instant,
+    /// The machine's total time in system sleep, as of `start`.
+    asleep: Duration,
+}
+
+impl FleetSink for State {
+    fn emit(&self, name: &str, event: FleetEvent) {
+        self.fleet.lock().add(name, event, self.mono());
+    }
+}
+
+impl State {
+    pub(in crate::cli) fn new(selection: &Selection) -> Self {
+        let fleet = Fleet::new(selection.title.clone(), selection.setup.thresholds, selection.fallback_s);
+        let state = Self { fleet: Mutex::new(fleet), start: Instant::now(), asleep: time_asleep() };
+        selection.announce(&state);
+        state
+    }
+
+    fn mono(&self) -> Duration {
+        self.start.elapsed() + time_asleep().saturating_sub(self.asleep)
+    }
+
+    /// Calls `ask` with the fleet and the monotonic time.
+    pub(in crate::cli) fn ask<T>(&self, ask: impl FnOnce(&Fleet, Duration) -> T) -> T {
+        ask(&self.fleet.lock(), self.mono())
+    }
+
+    pub(in crate::cli) fn view(&self) -> FleetView {
+        self.ask(Fleet::view)
+    }
+
+    /// Samples the fleet until `work` is done.
+    pub(in crate::cli) async fn watch_while<T>(
+        &self,
+        setup: &FleetSetup,
+        work: impl Future<Output = T>,
+    ) -> T {
+        tokio::select! {
+            biased;
+            done = work => done,
+            never = Box::pin(watch_fleet(setup, self)) => match never {},
+        }
+    }
+
+    /// Waits until every member has a verdict or a reason, or for `at_most`.
+    pub(in crate::cli) async fn settled(&self, at_most: Duration) {
+        let wait = async {
+            while !self.ask(Fleet::is_settled) {
+                sleep(BETWEEN_ASKS).await;
+            }
+        };
+        let _ = timeout(at_most, wait).await;
+    }
+}

@@ -1,0 +1,333 @@
+//! What is known about the databases of a fleet, and the rows that it makes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::finding::Level;
+use super::findings::is_of_all_databases;
+use super::queue_row::{self, QueueRow, RowKind, verdict};
+use super::tracker::Tracker;
+use crate::config::Thresholds;
+use crate::model::{FleetEvent, Member, MemberKind, Outage, OutageKind, Unlisted, Visit};
+use crate::text::{age, count, counted};
+
+#[derive(Debug)]
+pub struct Fleet {
+    title: String,
+    thresholds: Thresholds,
+    fallback_s: f64,
+    databases: BTreeMap<String, Database>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Database {
+    pub member: Member,
+    /// The last look that found queues. It stays during an outage.
+    pub visit: Option<Visit>,
+    pub tracker: Tracker,
+    pub down: Option<Down>,
+    /// When it last answered (monotonic).
+    answered_at: Option<Duration>,
+    unlisted: Unlisted,
+    /// The rows of `visit`, as of its time.
+    rows: Vec<QueueRow>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Down {
+    pub outage: Outage,
+    since: Duration,
+    retry_at: Option<Duration>,
+}
+
+/// The fleet at one moment.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct FleetView {
+    /// The pattern or the server that was asked for.
+    pub(crate) title: String,
+    /// Worst first.
+    pub(crate) rows: Vec<QueueRow>,
+    pub(crate) queues: usize,
+    /// Those that have a row or are part of one.
+    pub(crate) databases: usize,
+    pub(crate) unreachable: usize,
+    /// Those that haven't answered or failed yet.
+    pub(crate) awaited: usize,
+    /// Listed databases without a queue.
+    pub(crate) empty: usize,
+    /// Listed databases that this role may not connect to.
+    pub(crate) closed: usize,
+}
+
+impl Fleet {
+    /// `fallback_s` is the fallback interval of the workers, in seconds.
+    pub fn new(title: String, thresholds: Thresholds, fallback_s: f64) -> Self {
+        Self { title, thresholds, fallback_s, databases: BTreeMap::new() }
+    }
+
+    pub fn add(&mut self, name: &str, event: FleetEvent, mono: Duration) {
+        match event {
+            FleetEvent::Joined(member) => {
+                let tracker = Tracker::brief(self.thresholds, self.fallback_s);
+                self.databases.insert(name.to_owned(), Database::new(member, tracker));
+            }
+            FleetEvent::Left => drop(self.databases.remove(name)),
+            event => {
+                if let Some(database) = self.databases.get_mut(name) {
+                    database.add(event, mono);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn databases(&self) -> impl Iterator<Item = &Database> {
+        self.databases.values()
+    }
+
+    pub(crate) fn database(&self, name: &str) -> Option<&Database> {
+        self.databases.get(name)
+    }
+
+    /// Whether every member has a verdict or a reason, and none is about to get its second look.
+    pub(crate) fn is_settled(&self, mono: Duration) -> bool {
+        let looks_again =
+            |it: &Database| it.down.is_none() && it.visit.as_ref().is_some_and(|it| it.looks_again);
+        // A server that's out of reach is the reason for all its members.
+        let is_unknown = |row: &QueueRow| row.verdict.name == "connecting";
+        !self.databases().any(looks_again)
+            && (!self.databases().any(Database::is_awaited)
+                || self.databases().any(|it| it.down.is_some())
+                    && !self.view(mono).rows.iter().any(is_unknown))
+    }
+
+    pub fn view(&self, mono: Duration) -> FleetView {
+        let mut servers: BTreeMap<&str, Vec<&Database>> = BTreeMap::new();
+        for database in self.databases() {
+            servers.entry(&database.member.server).or_default().push(database);
+        }
+        let mut rows: Vec<QueueRow> = servers
+            .iter()
+            .flat_map(|(server, databases)| rows_of_server(server, databases, mono))
+            .collect();
+        queue_row::sort(&mut rows);
+        let count = |is_it: fn(&Database) -> bool| self.databases().filter(|it| is_it(it)).count();
+        FleetView {
+            title: self.title.clone(),
+            queues: rows.iter().filter(|row| row.kind == RowKind::Queue).count(),
+            rows,
+            databases: count(Database::is_counted),
+            unreachable: count(|it| it.down.is_some()),
+            awaited: count(Database::is_awaited),
+            empty: count(|it| matches!(it.member.kind, MemberKind::Listed(_)) && !it.is_counted()),
+            closed: self.databases().map(|it| it.unlisted.closed).sum(),
+        }
+    }
+}
+
+impl FleetView {
+    /// `214 queues in 87 databases`, and then what's left out.
+    pub(crate) fn describe(&self) -> Vec<String> {
+        let databases = counted(self.databases as u64, "database");
+        let all = format!("{} in {databases}", counted(self.queues as u64, "queue"));
+        let others = [
+            (self.unreachable, "can't be read"),
+            (self.awaited, "not read yet"),
+            (self.empty, "more without a queue"),
+            (self.closed, "more closed to this role"),
+        ];
+        let others = others.into_iter().filter(|(n, _)| *n > 0);
+        std::iter::once(all)
+            .chain(others.map(|(n, words)| format!("{} {words}", count(n as u64))))
+            .collect()
+    }
+}
+
+impl Database {
+    fn new(member: Member, tracker: Tracker) -> Self {
+        let (unlisted, rows) = (Unlisted::default(), Vec::new());
+        Self { member, visit: None, tracker, down: None, answered_at: None, unlisted, rows }
+    }
+
+    fn add(&mut self, event: FleetEvent, mono: Duration) {
+        match event {
+            FleetEvent::Failed(outage) => {
+                let since = self.down.as_ref().map_or(mono, |down| down.since);
+                let retry_at = outage.retry_in.map(|pause| mono + pause);
+                self.down = Some(Down { outage, since, retry_at });
+                return;
+            }
+            FleetEvent::Read(visit) => self.add_visit(*visit),
+            FleetEvent::NoQueue => (self.visit, self.rows) = (None, Vec::new()),
+            FleetEvent::Listed(unlisted) => self.unlisted = unlisted,
+            FleetEvent::Joined(_) | FleetEvent::Left => {}
+        }
+        (self.down, self.answered_at) = (None, Some(mono));
+    }
+
+    fn add_visit(&mut self, mut visit: Visit) {
+        self.tracker.keep_only(&visit.server.queues);
+        self.tracker.set_backlogs(std::mem::take(&mut visit.backlogs));
+        let mut rows = Vec::new();
+        for sample in &visit.samples {
+            self.tracker.observe(sample, None);
+            let row = self.tracker.with_inputs(sample, |inputs| QueueRow::of_queue(&sample.queue, inputs));
+            let is_guessed = visit.server.queues.iter().any(|it| it.name == sample.queue && it.is_guessed);
+            let guessed = if is_guessed { " (guessed)" } else { "" };
+            rows.push(QueueRow { name: format!("{} / {}{guessed}", self.member.name, row.name), ..row });
+        }
+        let of_server =
+            |sample| self.tracker.with_inputs(sample, |it| QueueRow::of_server(&self.member.name, it));
+        rows.extend(visit.samples.first().and_then(of_server));
+        if !visit.left_out.is_empty() {
+            let why = visit.left_out.join(" · ");
+            rows.push(self.row(RowKind::Database, "left-out", "some queues aren't read", &why));
+        }
+        self.rows = rows.into_iter().map(|row| self.own(row)).collect();
+        self.visit = Some(visit);
+    }
+
+    fn own(&self, row: QueueRow) -> QueueRow {
+        let Member { name, label, bar, .. } = &self.member;
+        QueueRow { target: name.clone(), label: label.clone(), bar: bar.clone(), ..row }
+    }
+
+    /// A row that says why something isn't known.
+    fn row(&self, kind: RowKind, name: &'static str, headline: &str, detail: &str) -> QueueRow {
+        self.own(QueueRow::new(kind, &self.member.name, verdict(name, Level::Unknown, headline, detail)))
+    }
+
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.answered_at.is_none() && self.down.is_none()
+    }
+
+    /// Whether it's a database that has queues, or may have.
+    pub(crate) fn is_counted(&self) -> bool {
+        match self.member.kind {
+            MemberKind::Named => true,
+            MemberKind::List => false,
+            MemberKind::Listed(_) => self.visit.is_some() || self.down.is_some() || self.is_awaited(),
+        }
+    }
+
+    pub(crate) fn age_s(&self, mono: Duration) -> Option<f64> {
+        Some(mono.saturating_sub(self.answered_at?).as_secs_f64())
+    }
+
+    fn is_stale(&self, mono: Duration) -> bool {
+        let sample = self.visit.as_ref().and_then(|visit| visit.samples.first());
+        let longest_s = sample.map(|sample| self.tracker.facts(sample).longest_pause_s());
+        longest_s.zip(self.age_s(mono)).is_some_and(|(longest_s, age_s)| age_s > longest_s)
+    }
+
+    /// The last look, if it still describes the database.
+    pub(crate) fn current_visit(&self, mono: Duration) -> Option<&Visit> {
+        self.visit.as_ref().filter(|_| self.down.is_none() && !self.is_stale(mono))
+    }
+
+    fn rows(&self, mono: Duration) -> Vec<QueueRow> {
+        let age_s = self.age_s(mono);
+        let is_stale = self.is_stale(mono);
+        let rows = match (&self.down, &self.member.kind) {
+            (Some(down), _) => vec![self.outage_row(down, mono)],
+            _ if self.is_awaited() => {
+                let kind = RowKind::Outage(OutageKind::Server);
+                vec![self.row(kind, "connecting", "connecting", "nothing is known yet")]
+            }
+            (None, MemberKind::List) if self.unlisted.is_cut => {
+                let why =
+                    "the server has more databases than a list may have; choose some with --fleet=PATTERN";
+                vec![self.row(RowKind::Database, "left-out", "the list is cut", why)]
+            }
+            (None, MemberKind::Named) if self.visit.is_none() => {
+                let why = format!("to see what it has instead, run: pgwake status @{}", self.member.name);
+                vec![self.row(RowKind::Outage(OutageKind::Database), "no-queue", "no job queue", &why)]
+            }
+            _ => self.rows.clone(),
+        };
+        let dated = |row: QueueRow| match is_stale && self.down.is_none() {
+            true => stale(QueueRow { age_s, ..row }),
+            false => QueueRow { age_s, ..row },
+        };
+        rows.into_iter().map(dated).collect()
+    }
+
+    fn outage_row(&self, down: &Down, mono: Duration) -> QueueRow {
+        let Outage { kind, reason, detail, .. } = &down.outage;
+        let next = match down.retry_at.map(|at| at.saturating_sub(mono).as_secs_f64().ceil()) {
+            Some(0.0) => "trying now · ".to_owned(),
+            Some(seconds) => format!("next attempt in {seconds:.0}s · "),
+            None => String::new(),
+        };
+        let worst = self.rows.iter().filter(|row| row.level() >= Level::Warn).max_by_key(|row| row.level());
+        let before = worst.map(|row| format!(" · last seen: {}", row.verdict.headline)).unwrap_or_default();
+        self.row(RowKind::Outage(*kind), "unreachable", reason, &format!("{next}{detail}{before}"))
+    }
+}
+
+/// A problem stays until a new look clears it. Old figures never count as healthy.
+fn stale(mut row: QueueRow) -> QueueRow {
+    let old = format!("no sample for {}", age(row.age_s.unwrap_or_default().floor()));
+    if row.level() == Level::Ok {
+        row.verdict = verdict("numbers-stale", Level::Unknown, "numbers are stale", &old);
+    } else {
+        row.verdict.detail = format!("{old} · {}", row.verdict.detail);
+    }
+    QueueRow { is_stale: true, ..row }
+}
+
+fn rows_of_server(server: &str, databases: &[&Database], mono: Duration) -> Vec<QueueRow> {
+    let lost = lost_together(databases, mono);
+    let is_lost = |it: &Database| lost.iter().any(|lost| std::ptr::eq(*lost, it));
+    let rest = databases.iter().filter(|it| !is_lost(it)).flat_map(|it| it.rows(mono));
+    let (of_server, mut rows): (Vec<_>, Vec<_>) = rest.partition(|row| row.kind == RowKind::Server);
+    let readable = databases.iter().filter(|it| it.visit.is_some() && it.down.is_none()).count();
+    rows.extend(merge_findings(server, of_server, readable));
+    let newest =
+        lost.iter().filter_map(|it| Some((*it, it.down.as_ref()?))).max_by_key(|(_, down)| down.since);
+    if let Some((database, down)) = newest {
+        let covers: Vec<String> = lost.iter().map(|it| it.member.name.clone()).collect();
+        let mut row = database.outage_row(down, mono);
+        let all = counted(lost.iter().filter(|it| it.is_counted()).count() as u64, "database");
+        row.verdict.detail = format!("{all} · {}", row.verdict.detail);
+        let age_s = lost.iter().filter_map(|it| it.age_s(mono)).min_by(f64::total_cmp);
+        rows.push(QueueRow { name: format!("server {server}"), covers, age_s, ..row });
+    }
+    rows
+}
+
+/// The members that one row stands for, because their server is out of reach: two of them have failed since any
+/// member last answered.
+fn lost_together<'a>(databases: &[&'a Database], mono: Duration) -> Vec<&'a Database> {
+    let answered = databases.iter().filter_map(|it| it.answered_at).max();
+    let downs = databases.iter().filter_map(|it| it.down.as_ref());
+    let since_then =
+        downs.filter(|down| down.outage.kind == OutageKind::Server && Some(down.since) > answered);
+    if since_then.count() < 2 {
+        return Vec::new();
+    }
+    let is_lost = |it: &&Database| match &it.down {
+        Some(down) => down.outage.kind == OutageKind::Server,
+        None => it.is_awaited() || it.is_stale(mono),
+    };
+    databases.iter().copied().filter(is_lost).collect()
+}
+
+/// Makes one row of a server's problem that several databases report. A database can be read-only by itself.
+fn merge_findings(server: &str, rows: Vec<QueueRow>, readable: usize) -> Vec<QueueRow> {
+    let mut by_finding: BTreeMap<&str, Vec<QueueRow>> = BTreeMap::new();
+    for row in rows {
+        by_finding.entry(row.verdict.name).or_default().push(row);
+    }
+    let mut merged = Vec::new();
+    for mut same in by_finding.into_values() {
+        let may_be_own = same[0].finding().is_some_and(|finding| !is_of_all_databases(finding));
+        if may_be_own && (same.len() < readable || readable == 1) {
+            merged.extend(same.into_iter().map(|row| QueueRow { kind: RowKind::Database, ..row }));
+            continue;
+        }
+        let covers = same.iter().map(|row| row.target.clone()).collect();
+        same.sort_by(|a, b| a.age_s.unwrap_or_default().total_cmp(&b.age_s.unwrap_or_default()));
+        merged.push(QueueRow { name: format!("server {server}"), covers, ..same.swap_remove(0) });
+    }
+    merged
+}

@@ -1,0 +1,69 @@
+//! Output of `pgwake check --fleet`: one line for all databases.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::check::{Ranges, find_problems, line, with_unseen};
+use super::finding::Level;
+use super::fleet::{Fleet, FleetView};
+use super::queue_row::{QueueRow, RowKind};
+use crate::text::count;
+
+/// Problems that the line names. Monitoring systems cut it after a few kilobytes.
+const NAMED: usize = 12;
+
+/// Returns the worst level of all databases, and the plugin's output line.
+pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, String) {
+    let view = fleet.view(mono);
+    let (mut problems, mut unseen, mut servers) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    for database in fleet.databases() {
+        let Some(visit) = database.current_visit(mono) else { continue };
+        let with_server = servers.insert(&database.member.server);
+        let (found, _) = find_problems(&visit.samples, &database.tracker, ranges, with_server);
+        let name = &database.member.name;
+        problems.extend(found.all.into_iter().map(|(level, text)| (level, format!("{name} / {text}"))));
+        unseen.extend(found.unseen);
+    }
+    problems.extend(view.rows.iter().filter_map(describe_unread).map(|text| (Level::Unknown, text)));
+    if view.queues == 0 && problems.is_empty() {
+        problems.push((Level::Unknown, "found no job queue".to_owned()));
+    }
+    problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
+    let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
+    let data = performance_data(&view, &problems);
+    let more = problems.len().saturating_sub(NAMED);
+    let more = (more > 0).then(|| format!("and {} more", count(more as u64)));
+    let named: Vec<String> = problems.into_iter().take(NAMED).map(|(_, text)| text).chain(more).collect();
+    let all = view.describe().join(", ");
+    let text = if named.is_empty() { all } else { format!("{} ({all})", named.join(", ")) };
+    (worst, format!("{} | {data}", line(worst, &with_unseen(text, unseen))))
+}
+
+/// What a row says about queues that weren't read.
+fn describe_unread(row: &QueueRow) -> Option<String> {
+    let why = match (row.kind, row.verdict.name) {
+        (_, "connecting") => "no answer yet",
+        (RowKind::Outage(_), _) | (_, "left-out") => &row.verdict.headline,
+        (RowKind::Queue, _) if row.is_stale => "numbers are stale",
+        _ => return None,
+    };
+    Some(format!("{}: {why}", row.name))
+}
+
+/// Sums only: the figures of hundreds of queues wouldn't fit into the line.
+fn performance_data(view: &FleetView, problems: &[(Level, String)]) -> String {
+    let of_level = |wanted: Level| problems.iter().filter(|(level, _)| *level == wanted).count();
+    let counts = [
+        ("queues", view.queues),
+        ("databases", view.databases),
+        ("unreachable", view.unreachable + view.awaited),
+        ("critical", of_level(Level::Critical)),
+        ("warning", of_level(Level::Warn)),
+        ("unknown", of_level(Level::Unknown)),
+    ];
+    let ages = view.rows.iter().filter_map(|row| row.figures.as_ref()?.oldest.current());
+    let oldest = ages.map(|seconds| seconds.unwrap_or(0.0)).max_by(f64::total_cmp);
+    let oldest = oldest.map_or_else(|| "U".to_owned(), |seconds| format!("{seconds:.3}s"));
+    let counts = counts.map(|(name, n)| format!("'{name}'={n};;;0;")).join(" ");
+    format!("{counts} 'oldest_ready_job_age'={oldest};;;0;")
+}

@@ -1,0 +1,51 @@
+//! Names the reason why a member can't be read, and chooses when to try again.
+
+use std::time::Duration;
+
+use crate::model::{Outage, OutageKind};
+use crate::postgres::{Error, sqlstate};
+use crate::queue::QueueError;
+use crate::text::clean;
+
+/// Repeated wrong passwords fill the server's log, and may lock the role out.
+const AFTER_REFUSAL: Duration = Duration::from_secs(60);
+/// A silent database is tried after this many intervals, because each attempt holds a session for seconds.
+const SILENT_FACTOR: u32 = 2;
+
+pub(super) fn outage_of(error: &QueueError, interval: Duration) -> Outage {
+    let (kind, reason) = match error {
+        QueueError::Pg(error) => classify(error),
+        other => (OutageKind::Database, other.to_string()),
+    };
+    let pause = match (kind, error) {
+        (OutageKind::Password | OutageKind::Trust, _) => AFTER_REFUSAL.max(interval),
+        (_, QueueError::Pg(Error::Deadline(_))) => interval * SILENT_FACTOR,
+        _ => interval,
+    };
+    Outage { kind, reason: clean(&reason), detail: clean(&error.to_string()), retry_in: Some(pause) }
+}
+
+fn classify(error: &Error) -> (OutageKind, String) {
+    let loss = error.details();
+    let named = |kind, reason: &str| (kind, reason.to_owned());
+    match (error, loss.sqlstate.as_deref()) {
+        (Error::Connect { needs_password: true, .. }, _) => named(OutageKind::Password, "needs a password"),
+        (_, Some(sqlstate::INVALID_PASSWORD)) => named(OutageKind::Password, "wrong password"),
+        (Error::Untrusted(_), _) => named(OutageKind::Trust, "its owner isn't trusted"),
+        (Error::Deadline(_), _) => named(OutageKind::Server, "no answer"),
+        (Error::Connect { .. }, None) if loss.message.contains("onnection refused") => {
+            named(OutageKind::Server, "connection refused")
+        }
+        // too_many_connections is also the code for the limit of one role or database
+        (_, Some("53300")) if loss.message.contains('"') => (OutageKind::Database, loss.message),
+        (Error::Connect { .. } | Error::Statement(_), code) if code.is_none_or(is_of_server) => {
+            (OutageKind::Server, loss.message)
+        }
+        _ => (OutageKind::Database, loss.message),
+    }
+}
+
+/// Connection exceptions, a server that starts or stops, and one without a free connection.
+fn is_of_server(code: &str) -> bool {
+    code.starts_with("08") || code.starts_with("57P0") || code == "53300"
+}

@@ -1,0 +1,156 @@
+//! One member's looks at its server: the wait for a session, the deadlines, and the time between two looks.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::gate::{Gate, Standing};
+use super::outage::outage_of;
+use crate::model::Outage;
+use crate::postgres::{Checked, Conninfo, Error, Purpose, Session};
+use crate::queue::QueueError;
+
+/// What a member does with its session.
+pub(super) trait Reader {
+    type Found;
+
+    /// How many times the usual deadline the next read may take.
+    fn effort(&self) -> u32;
+
+    async fn read(&mut self, session: &Session) -> Result<Self::Found, QueueError>;
+}
+
+pub(super) struct Rounds<'a> {
+    gate: &'a Gate,
+    interval: Duration,
+    changes: watch::Receiver<Conninfo>,
+    standing: Standing,
+    /// Open between two looks only if the server has room for all its members.
+    session: Option<Session>,
+    checked: Option<Checked>,
+    /// When the next look is due. `None` before the first.
+    due: Option<Instant>,
+}
+
+impl<'a> Rounds<'a> {
+    pub(super) fn new(gate: &'a Gate, interval: Duration, mut changes: watch::Receiver<Conninfo>) -> Self {
+        changes.mark_unchanged();
+        Self { gate, interval, changes, standing: Standing::Quick, session: None, checked: None, due: None }
+    }
+
+    /// The target's connection settings, if they may have changed since the last call.
+    pub(super) fn new_conninfo(&mut self) -> Option<Conninfo> {
+        let conninfo = self.changes.borrow_and_update();
+        conninfo.has_changed().then(|| conninfo.clone())
+    }
+
+    /// The next session is another role's, or trusts other owners.
+    pub(super) async fn start_afresh(&mut self) {
+        self.close().await;
+        self.checked = None;
+    }
+
+    /// Reads once. A missed short deadline, or a kept session that has ended meanwhile, gets a second attempt.
+    pub(super) async fn look<R: Reader>(
+        &mut self,
+        conninfo: &Conninfo,
+        reader: &mut R,
+    ) -> Result<R::Found, QueueError> {
+        loop {
+            let was_open = self.session.is_some();
+            let _ticket = self.gate.enter(self.standing).await;
+            let found = Box::pin(self.attempt(conninfo, reader)).await;
+            let error = found.as_ref().err().and_then(|error| match error {
+                QueueError::Pg(error) => Some(error),
+                _ => None,
+            });
+            let is_lost = error.is_some_and(Error::is_session_lost);
+            if is_lost || !self.gate.has_room {
+                self.close().await;
+            }
+            match (error, self.standing) {
+                (Some(Error::Deadline(_)), Standing::Quick) => self.standing = Standing::Slow,
+                (Some(Error::Deadline(_)), _) => {
+                    self.standing = Standing::Silent;
+                    return found;
+                }
+                _ if is_lost && was_open => {}
+                (Some(_), _) => {
+                    self.standing = Standing::Quick;
+                    return found;
+                }
+                (None, _) => return found,
+            }
+        }
+    }
+
+    async fn attempt<R: Reader>(
+        &mut self,
+        conninfo: &Conninfo,
+        reader: &mut R,
+    ) -> Result<R::Found, QueueError> {
+        let (allowed, effort) = (self.gate.deadlines(self.standing), reader.effort());
+        let began = Instant::now();
+        let session = match self.session.take() {
+            Some(session) => session,
+            None => {
+                let login = timeout(allowed.login, self.connect(conninfo)).await;
+                let session = login.map_err(|_| Error::Deadline(allowed.login))??;
+                self.gate.note_login(began.elapsed());
+                session
+            }
+        };
+        let (login, deadline) = (began.elapsed(), allowed.read * effort);
+        let read = timeout(deadline, reader.read(self.session.insert(session))).await;
+        let found = read.map_err(|_| Error::Deadline(deadline))??;
+        let quick = self.gate.deadlines(Standing::Quick);
+        let is_quick = login <= quick.login && began.elapsed() - login <= quick.read * effort;
+        self.standing = if is_quick { Standing::Quick } else { Standing::Slow };
+        Ok(found)
+    }
+
+    async fn connect(&mut self, conninfo: &Conninfo) -> Result<Session, Error> {
+        let mut session = Session::connect(conninfo, Purpose::Fleet).await?;
+        self.checked.take().into_iter().for_each(|checked| session.remember(checked));
+        if self.gate.has_room {
+            session.plan_once().await?;
+        }
+        Ok(session)
+    }
+
+    async fn close(&mut self) {
+        if let Some(session) = self.session.take() {
+            self.checked = Some(session.close_and_remember().await);
+        }
+    }
+
+    /// Waits for the next look, at most `at_most`. The first pause is shortened at random, which spreads the members
+    /// over the interval.
+    pub(super) async fn pause(&mut self, at_most: Option<Duration>) {
+        let now = Instant::now();
+        let due = match self.due {
+            None => now + self.interval.mul_f64(0.25 + 0.75 * fastrand::f64()),
+            Some(due) if due > now => due,
+            Some(due) => (due + self.interval).max(now + self.interval / 2),
+        };
+        self.due = Some(due);
+        sleep_until(at_most.map_or(due, |pause| due.min(now + pause))).await;
+    }
+
+    pub(super) fn outage(&self, error: &QueueError) -> Outage {
+        outage_of(error, self.interval)
+    }
+
+    /// Waits for the next attempt, or until a person has asked for one.
+    pub(super) async fn pause_after(&mut self, outage: &Outage) {
+        self.due = None;
+        let asked = async {
+            if self.changes.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+            self.changes.mark_changed();
+        };
+        let _ = timeout(outage.retry_in.unwrap_or(self.interval), asked).await;
+    }
+}

@@ -1,0 +1,266 @@
+//! Looks at one database of a fleet again and again, and remembers between the looks what it has found out.
+
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use tokio::join;
+
+use super::gate::Gate;
+use super::rounds::{Reader, Rounds};
+use super::setup::{Origin, Shared};
+use crate::config::Sampling;
+use crate::model::{Backlog, FleetEvent, Member, MemberKind, Sample, Trouble, Visit, describe_unlisted};
+use crate::postgres::{Conninfo, Error, Session, sqlstate};
+use crate::queue::profile::Profile;
+use crate::queue::{BATCH, CatalogStamp, Queue, QueueError};
+use crate::sampler::activity::{ActivityWatch, Context};
+use crate::sampler::fast::{Histories, Pass, Rewinds, note_dead_holders, run_pass};
+use crate::sampler::known::{Known, limit_passes};
+use crate::sampler::server_figures;
+use crate::sampler::setup::Setup;
+use crate::sampler::slow::read_for_findings;
+use crate::sampler::unknown_tables::find_tables;
+
+/// The queues are opened again after about this long, even if the catalog seems the same.
+const REOPEN_AFTER: Duration = Duration::from_secs(600);
+/// The same, if the rows may still show a channel or a time zone.
+const REOPEN_UNSETTLED_AFTER: Duration = Duration::from_secs(120);
+/// Opening the queues may take this many times as long as reading them.
+const OPENING_EFFORT: u32 = 3;
+/// Seconds after which a ready job counts as waiting.
+const WAITS_S: f64 = 3.0;
+/// When jobs begin to wait, a second look follows after this long, for the findings that need two.
+const SECOND_LOOK: Duration = Duration::from_secs(2);
+/// Leases that are listed of a queue that has thousands.
+const FIRST_LEASES: i64 = 50;
+/// Kinds of queues that the fleet keeps to share their statements.
+const SHARED_KINDS: usize = 256;
+
+struct Visitor<'a> {
+    shared: &'a Shared<'a>,
+    gate: &'a Gate,
+    profiles: &'a [Profile],
+    setup: Setup,
+    /// `None` if the database has no queue, or hasn't been searched.
+    known: Option<Known>,
+    /// The catalog at the last search, and when to search again anyway.
+    searched: Option<(Option<CatalogStamp>, Instant)>,
+    left_out: Vec<String>,
+    histories: Histories,
+    rewinds: Rewinds,
+    activity: ActivityWatch,
+    passes: u64,
+    had_waiting: bool,
+}
+
+pub(super) async fn follow(shared: &Shared<'_>, gate: &Gate, origin: &Origin, member: Member) {
+    let place = |conninfo: &Conninfo| match &member.kind {
+        MemberKind::Listed(database) => conninfo.in_database(database),
+        _ => conninfo.clone(),
+    };
+    let mut rounds = Rounds::new(gate, shared.setup.settings.interval, origin.conninfo.clone());
+    let mut conninfo = place(&origin.conninfo.borrow());
+    let mut visitor = Visitor::new(shared, gate, &origin.profiles, conninfo.clone());
+    let is_listed = matches!(member.kind, MemberKind::Listed(_));
+    loop {
+        if let Some(new) = rounds.new_conninfo().as_ref().map(place) {
+            if (&new.user, &new.trusted) != (&conninfo.user, &conninfo.trusted) {
+                rounds.start_afresh().await;
+                visitor = Visitor::new(shared, gate, &origin.profiles, new.clone());
+            }
+            conninfo = new;
+        }
+        let event = match rounds.look(&conninfo, &mut visitor).await {
+            Ok(Some(visit)) => FleetEvent::Read(Box::new(visit)),
+            Ok(None) => FleetEvent::NoQueue,
+            Err(error) if is_listed && is_absent(&error) => FleetEvent::NoQueue,
+            Err(error) => {
+                let outage = rounds.outage(&error);
+                shared.sink.emit(&member.name, FleetEvent::Failed(outage.clone()));
+                rounds.pause_after(&outage).await;
+                continue;
+            }
+        };
+        let looks_again = matches!(&event, FleetEvent::Read(visit) if visit.looks_again);
+        shared.sink.emit(&member.name, event);
+        rounds.pause(looks_again.then_some(SECOND_LOOK)).await;
+    }
+}
+
+/// Whether the database lacks the table that was asked for, or was dropped after it was listed.
+fn is_absent(error: &QueueError) -> bool {
+    match error {
+        QueueError::Problem { problem, .. } => problem.is_absent(),
+        QueueError::Pg(error) => error.sqlstate() == Some(sqlstate::INVALID_CATALOG),
+        QueueError::NoQueue(_) => true,
+    }
+}
+
+fn has_waiting(sample: &Sample) -> bool {
+    let oldest = sample.vitals.oldest_ready.current().copied().flatten();
+    oldest.is_some_and(|seconds| seconds >= WAITS_S)
+}
+
+impl Reader for Visitor<'_> {
+    type Found = Option<Visit>;
+
+    fn effort(&self) -> u32 {
+        let batches = self.known.as_ref().map_or(1, |known| known.queues.len().div_ceil(BATCH));
+        let opening = if self.is_search_due() { OPENING_EFFORT } else { 1 };
+        u32::try_from(batches).unwrap_or(1) * opening
+    }
+
+    async fn read(&mut self, session: &Session) -> Result<Option<Visit>, QueueError> {
+        self.follow_catalog(session).await?;
+        let Some(queues) = self.known.as_ref().map(|known| known.queues.clone()) else { return Ok(None) };
+        self.passes += 1;
+        let (mut samples, mut backlogs) = (Vec::new(), Vec::new());
+        for batch in queues.chunks(BATCH) {
+            let read = self.read_batch(session, batch, queues.len() > BATCH).await?;
+            backlogs.extend(self.read_waiting(session, batch, &read).await);
+            samples.extend(read);
+        }
+        let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
+        if let Some((_, again_at)) = self.searched.as_mut().filter(|_| samples.iter().any(is_missing)) {
+            *again_at = Instant::now();
+        }
+        let waits = samples.iter().any(has_waiting);
+        let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits;
+        let left_out = self.left_out.clone();
+        let server = self.known.as_ref().map(|known| known.server.clone());
+        Ok(server.map(|server| Visit { server, samples, backlogs, left_out, looks_again }))
+    }
+}
+
+impl<'a> Visitor<'a> {
+    fn new(shared: &'a Shared<'a>, gate: &'a Gate, profiles: &'a [Profile], conninfo: Conninfo) -> Self {
+        let fleet = shared.setup;
+        let sampling = Sampling { interval: fleet.settings.interval, ..fleet.sampling };
+        Self {
+            shared,
+            gate,
+            profiles,
+            setup: Setup { sampling, thresholds: fleet.thresholds, ..Setup::new(conninfo) },
+            known: None,
+            searched: None,
+            left_out: Vec::new(),
+            histories: Histories::default(),
+            rewinds: Rewinds::default(),
+            activity: ActivityWatch::default(),
+            passes: 0,
+            had_waiting: false,
+        }
+    }
+
+    fn is_search_due(&self) -> bool {
+        self.searched.is_none_or(|(_, again_at)| again_at <= Instant::now())
+    }
+
+    /// Opens the queues again if the catalog has changed. Otherwise it costs one round trip.
+    async fn follow_catalog(&mut self, session: &Session) -> Result<(), QueueError> {
+        let (limited, stamp, read_only) = join!(
+            limit_passes(session, self.setup.sampling.probe_timeout),
+            CatalogStamp::read(session),
+            server_figures::read_only_default(session)
+        );
+        limited?;
+        let (stamp, before) = (stamp.ok(), self.searched.and_then(|(stamp, _)| stamp));
+        let is_same_place = stamp.zip(before).map(|(stamp, before)| stamp.is_same_place(&before));
+        if is_same_place != Some(true) {
+            session.forget_approvals();
+        }
+        if is_same_place == Some(false) {
+            (self.histories, self.rewinds, self.activity) = Default::default();
+        }
+        if let Some(known) = &mut self.known {
+            known.read_only_default = read_only.ok();
+        }
+        if stamp == before && !self.is_search_due() {
+            return Ok(());
+        }
+        // Until a search succeeds, each look starts with one.
+        self.searched = None;
+        self.known = Box::pin(self.search(session)).await?;
+        let is_settled = self.known.iter().flat_map(|known| &known.queues).all(Queue::is_settled);
+        let pause = if is_settled { REOPEN_AFTER } else { REOPEN_UNSETTLED_AFTER };
+        self.searched = Some((stamp, Instant::now() + pause.mul_f64(0.5 + fastrand::f64())));
+        Ok(())
+    }
+
+    async fn search(&mut self, session: &Session) -> Result<Option<Known>, QueueError> {
+        let before = self.known.as_ref().map_or(&[][..], |known| &known.queues);
+        let before: Vec<Queue> = before.iter().filter(|it| !it.profile().is_guessed()).cloned().collect();
+        let found = match Known::find(session, &self.setup, self.profiles, &before).await {
+            Err(QueueError::NoQueue(_)) if self.shared.setup.guesses => self.guess(session).await,
+            found => found,
+        };
+        let mut known = match found {
+            Err(QueueError::NoQueue(_)) => return Ok(None),
+            found => found?,
+        };
+        known.queues.iter_mut().for_each(|queue| self.share(queue));
+        self.histories.retain(|name, _| known.queues.iter().any(|queue| queue.name() == name));
+        self.activity.forget_plans();
+        self.left_out = session.left_out();
+        self.left_out.extend(describe_unlisted(known.server.unlisted));
+        self.left_out.append(&mut known.release_warnings);
+        Ok(Some(known))
+    }
+
+    async fn guess(&self, session: &Session) -> Result<Known, QueueError> {
+        let found = find_tables(session, &[], self.profiles).await?;
+        let guessed: Vec<Profile> = found.sure().map(|draft| draft.profile()).collect();
+        if guessed.is_empty() {
+            let untrusted =
+                found.unread.into_iter().find(|(_, error)| matches!(error, Error::Untrusted(_)));
+            return Err(untrusted.map_or(QueueError::NoQueue(String::new()), |(_, error)| error.into()));
+        }
+        Known::find(session, &self.setup, &guessed, &[]).await
+    }
+
+    fn share(&self, queue: &mut Queue) {
+        let mut kinds = self.shared.queues.lock();
+        match kinds.iter().find(|kind| kind.name() == queue.name() && kind.reads_like(queue)) {
+            Some(kind) => *queue = kind.clone(),
+            None if kinds.len() < SHARED_KINDS => kinds.push(queue.clone()),
+            None => {}
+        }
+    }
+
+    async fn read_batch(
+        &mut self,
+        session: &Session,
+        queues: &[Queue],
+        is_one_of_many: bool,
+    ) -> Result<Vec<Sample>, Error> {
+        let Setup { sampling, thresholds, conninfo, .. } = &self.setup;
+        let pass = Pass {
+            sampling,
+            thresholds,
+            number: self.passes,
+            is_one_of_many,
+            checks_history: false,
+            first_leases: Some(FIRST_LEASES),
+            shared: Some((&self.gate.figures, &conninfo.dbname)),
+        };
+        let run = run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass);
+        let (mut samples, is_standby) = Box::pin(run).await?;
+        let limits = &self.shared.setup.limits;
+        let context = Context { session, sampling, limits, is_standby, is_one_of_many, is_unseen: true };
+        Box::pin(self.activity.complete(context, queues, &mut samples)).await;
+        note_dead_holders(&mut self.histories, &samples, thresholds);
+        for sample in &mut samples {
+            sample.cost.effective_ms = sample.cost.interval_ms;
+            let read_only = self.known.as_ref().map(|known| known.is_read_only(sample.taken_at));
+            sample.evidence.read_only = read_only.unwrap_or_default();
+        }
+        Ok(samples)
+    }
+
+    async fn read_waiting(&self, session: &Session, queues: &[Queue], samples: &[Sample]) -> Vec<Backlog> {
+        let limit = self.setup.sampling.by_type;
+        let is_due = |sample: &Sample| has_waiting(sample) || !sample.vitals.oldest_ready.is_current();
+        let waiting = queues.iter().zip(samples).filter(|(_, sample)| is_due(sample));
+        join_all(waiting.map(|(queue, sample)| read_for_findings(session, queue, sample, limit))).await
+    }
+}

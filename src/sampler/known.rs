@@ -1,0 +1,94 @@
+//! What a sampler finds out once about a database: the server's details, and the queues.
+
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use tokio::join;
+
+use super::server_figures::{self, ReadOnlyDefault};
+use super::setup::Setup;
+use super::standby;
+use crate::model::{Reading, Role, Server, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::profile::Profile;
+use crate::queue::{self, CatalogStamp, Found, Listing, Queue, QueueError};
+
+pub(super) struct Known {
+    pub server: Server,
+    pub queues: Vec<Queue>,
+    pub read_only_default: Option<ReadOnlyDefault>,
+    pub listing: Listing,
+    /// The catalog just before the listing was made. `None` if it couldn't be read.
+    pub stamp: Option<CatalogStamp>,
+    pub release_warnings: Vec<String>,
+}
+
+/// Gives a session the short time limits of a pass.
+pub(super) async fn limit_passes(session: &Session, probe: Duration) -> Result<(), Error> {
+    server_figures::set_limits(session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
+        .await
+}
+
+impl Known {
+    /// Leaves the session ready for passes. `before` are the queues that were open until now.
+    pub(super) async fn find(
+        session: &Session,
+        setup: &Setup,
+        profiles: &[Profile],
+        before: &[Queue],
+    ) -> Result<Self, QueueError> {
+        let lock_limit = server_figures::lock_limit(setup.sampling.probe_timeout).as_millis().to_string();
+        // Opening the queues may take longer than a pass allows.
+        let limits = [("lock_timeout", lock_limit.as_str()), ("statement_timeout", "'15s'")];
+        let (server, read_only_default, stamp, limited) = join!(
+            server_figures::server(session),
+            server_figures::read_only_default(session),
+            CatalogStamp::read(session),
+            session.set(&limits)
+        );
+        let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
+        limited?;
+        let Found { queues, listing } = queue::find_queues(session, profiles, before).await?;
+        if queues.is_empty() {
+            return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
+        }
+        let release_warnings = queue::release_warnings(session, profiles).await;
+        limit_passes(session, setup.sampling.probe_timeout).await?;
+        let read_only = setup.read_only.clone().or_else(|| {
+            if in_recovery {
+                return Some("this server is a standby".to_owned());
+            }
+            if read_only_default.as_ref().is_some_and(ReadOnlyDefault::is_on) {
+                return Some("default_transaction_read_only is on".to_owned());
+            }
+            // actions are off only if they are off for every queue
+            let mut why = queues.iter().map(Queue::why_read_only).collect::<Option<Vec<_>>>()?;
+            (!why.is_empty()).then(|| why.remove(0))
+        });
+        let server = Server {
+            address: match setup.conninfo.hosts.len() {
+                1 => setup.conninfo.address(),
+                _ => setup.conninfo.address_at(session.place()),
+            },
+            version,
+            role: if in_recovery { Role::Standby } else { Role::Primary },
+            read_only,
+            pid: session.pid(),
+            queues: queues.iter().map(Queue::facts).collect(),
+            unlisted: listing.unlisted,
+        };
+        Ok(Self { server, queues, read_only_default, listing, stamp: stamp.ok(), release_warnings })
+    }
+
+    /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting changes.
+    pub(super) fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
+        match &self.read_only_default {
+            _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
+            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
+                "this role is set to read-only, and others may not be".to_owned(),
+            )),
+            Some(default) => Reading::exact(default.is_on(), at),
+            None => Reading::default(),
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! Looks for queues in tables that no profile describes.
+
+use crate::postgres::{Error, Session};
+use crate::queue::profile::Profile;
+use crate::queue::{self, Candidates, Queue};
+
+/// Finds the tables that look like queues, apart from those of `open` queues. Their names differ from all others.
+pub(crate) async fn find_tables(
+    session: &Session,
+    open: &[Queue],
+    profiles: &[Profile],
+) -> Result<Candidates, Error> {
+    // A guess would get the states of a library's unsupported release wrong.
+    let unsupported = queue::unsupported_releases(session).await.unwrap_or_default();
+    let is_known = |schema: &str, table: &str| {
+        let is_unsupported = unsupported.iter().any(|release| {
+            let prefix = release.table.split_inclusive('_').next().unwrap_or_default();
+            release.schema == schema && (schema != "public" || table.starts_with(prefix))
+        });
+        is_unsupported || open.iter().any(|queue| queue.has_table(schema, table))
+    };
+    let mut found = Box::pin(Candidates::find(session, &is_known, open.is_empty())).await?;
+    let mut taken: Vec<String> = profiles.iter().map(|profile| profile.name.clone()).collect();
+    taken.extend(open.iter().map(|queue| queue.name().to_owned()));
+    for draft in &mut found.drafts {
+        draft.choose_name(&|name| is_builtin(name) || taken.iter().any(|other| other == name));
+        taken.push(draft.name().to_owned());
+    }
+    Ok(found)
+}
+
+pub(crate) fn is_builtin(name: &str) -> bool {
+    queue::profile::BUILTIN.iter().any(|(known, _)| *known == name)
+}

@@ -1,0 +1,150 @@
+//! The table of all queues, worst first, with the whole verdict of the selected row below it.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::diagnosis::Level;
+use crate::diagnosis::queue_row::{QueueRow, RowKind, count_levels};
+use crate::model::Reading;
+use crate::text::{age, width};
+use crate::tui::paint::{self, Piece, level_symbol, shorten};
+use crate::tui::state::lists::List;
+use crate::tui::state::table::{Column, Row};
+use crate::tui::state::{Board, QueueLine};
+use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::reading::format_count;
+use crate::tui::{Role, Ui, panes};
+
+/// Rows for the selected row's verdict.
+const VERDICT_ROWS: u16 = 3;
+/// From this width, the column "why" also has the verdict's detail.
+const DETAIL_FROM: usize = 44;
+/// Cells of the level's symbol before a name.
+const MARK: usize = 2;
+
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, board: &Board) {
+    paint::draw_line(buf, area.x + 1, area.y, area.width - 1, &counts(ui, board));
+    let rule = area.bottom() - VERDICT_ROWS - 1;
+    let columns = columns(board);
+    let empty = match &board.fleet {
+        Some(fleet) if fleet.awaited == 0 => ("no database has a job queue".to_owned(), Role::Unknown),
+        _ => ("no data yet".to_owned(), Role::Unknown),
+    };
+    let grid = Grid { list: List::Queues, columns: &columns, rows: ui.app.queue_lines(), empty };
+    // The last two columns are for the scrollbar.
+    let table = Rect::new(area.x, area.y + 1, area.width - 2, rule - area.y - 1);
+    grid.draw(ui, buf, table, |line, widths| cells(ui, &line.row, board, widths));
+    paint::draw_text(buf, area.x, rule, area.width, &"─".repeat(area.width.into()), ui.style(Role::Border));
+    let below = Rect::new(area.x + 1, rule + 1, area.width - 2, VERDICT_ROWS);
+    panes::draw_verdict_of_row(ui, buf, below);
+}
+
+/// `✖ 2 broken   ▲ 5 in trouble   ✔ 204 healthy`.
+fn counts(ui: Ui<'_>, board: &Board) -> Vec<Piece> {
+    let piece = |(at, (level, text)): (usize, (Level, String))| {
+        let gap = if at == 0 { "" } else { "   " };
+        ui.piece(format!("{gap}{} {text}", level_symbol(level)), Role::for_level(level))
+    };
+    let levels = count_levels(&board.rows).into_iter().enumerate().map(piece);
+    levels.chain(filter_title(ui, List::Queues)).collect()
+}
+
+/// The names get no more room than the longest needs.
+fn columns(board: &Board) -> Vec<Column<QueueLine>> {
+    let longest = board.rows.iter().map(|row| width(&row.name)).max().unwrap_or(0) + MARK;
+    let mut columns: Vec<Column<QueueLine>> =
+        QueueLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
+    let names = &mut columns[0];
+    names.most = longest.clamp(10, names.most);
+    names.cells = names.cells.min(names.most);
+    columns
+}
+
+fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piece>> {
+    let level = Role::for_level(row.level());
+    let verdict = &row.verdict;
+    if row.kind == RowKind::Healthy {
+        let sign = if board.is_unfolded { "-" } else { "+" };
+        let detail =
+            if verdict.detail.is_empty() { String::new() } else { format!(": {}", verdict.detail) };
+        return vec![vec![
+            ui.piece(format!("{sign} {}", verdict.headline), level),
+            ui.piece(detail, Role::Text),
+        ]];
+    }
+    let bar = ui.theme.bar(row.bar.as_deref());
+    let mark = ui.piece(format!("{} ", level_symbol(row.level())), level);
+    let mut name = vec![mark];
+    name.extend(grid::text_cell(ui, &row.name, w[0].saturating_sub(MARK), Role::Text));
+    // Without room for the label, the target's colour takes the gap after the symbol.
+    if let Some(bar) = bar.filter(|_| w[1] == 0 || row.label.is_none()) {
+        name.splice(..1, [ui.piece(level_symbol(row.level()), level), (" ".to_owned(), bar)]);
+    }
+    let label = row.label.iter().map(|label| (shorten(label, w[1]), bar.unwrap_or(ui.style(Role::Label))));
+    let mut why = vec![ui.piece(&verdict.headline, level)];
+    if w[2] >= DETAIL_FROM && !verdict.detail.is_empty() {
+        why.push(ui.piece(format!(" · {}", verdict.detail), Role::Dim));
+    }
+    let figures = row.figures.as_ref();
+    let jobs = |reading: Option<&Reading<u64>>, cells| {
+        figure(ui, row, reading, |n| reading.map(|it| format_count(it)(n)).unwrap_or_default(), cells)
+    };
+    let oldest = |oldest: &Option<f64>| oldest.map_or_else(|| "none".to_owned(), age);
+    vec![
+        name,
+        label.collect(),
+        why,
+        figure(ui, row, figures.map(|it| &it.oldest), oldest, w[3]),
+        jobs(figures.map(|it| &it.ready), w[4]),
+        jobs(figures.map(|it| &it.failed), w[5]),
+        jobs(figures.map(|it| &it.workers), w[6]),
+        age_cell(ui, row, w[7]),
+    ]
+}
+
+fn figure<T>(
+    ui: Ui<'_>,
+    row: &QueueRow,
+    reading: Option<&Reading<T>>,
+    text: impl Fn(&T) -> String,
+    cells: usize,
+) -> Vec<Piece> {
+    let Some((reading, value)) = reading.and_then(|it| Some((it, it.value()?))) else {
+        return grid::right_cell(ui, "—", cells, Role::Unknown);
+    };
+    let role = if row.is_stale || !reading.is_current() { Role::Dim } else { Role::Text };
+    grid::right_cell(ui, &format!("{}{}", reading.quality().mark(), text(value)), cells, role)
+}
+
+fn age_cell(ui: Ui<'_>, row: &QueueRow, cells: usize) -> Vec<Piece> {
+    let text = match row.age_s {
+        None => return grid::right_cell(ui, "—", cells, Role::Unknown),
+        Some(seconds @ ..60.0) => format!("{}s", seconds.floor()),
+        Some(seconds @ ..6_000.0) => format!("{}m", (seconds / 60.0).floor()),
+        Some(seconds) => format!("{}h", (seconds / 3_600.0).floor()),
+    };
+    let is_old = row.is_stale || matches!(row.kind, RowKind::Outage(_));
+    grid::right_cell(ui, &text, cells, if is_old { Role::Warn } else { Role::Dim })
+}
+
+/// The top line of a fleet: what was asked for, how much of it is read, and the time.
+pub(in crate::tui) fn draw_fleet_status(ui: Ui<'_>, buf: &mut Buffer, area: Rect, board: &Board) {
+    let clock = ui.app.clock(ui.now.wall);
+    let room = area.width.saturating_sub(width(&clock) as u16 + 3);
+    let mut pieces = vec![ui.piece("pgwake fleet  ", Role::Title)];
+    if let Some(fleet) = &board.fleet {
+        if !fleet.title.is_empty() {
+            let title = paint::shorten_middle(&fleet.title, usize::from(area.width / 5));
+            pieces.push(ui.piece(format!("{title}  "), Role::Accent));
+        }
+        // The last parts matter least.
+        let (mut parts, left) =
+            (fleet.describe(), usize::from(room).saturating_sub(paint::pieces_width(&pieces)));
+        while parts.len() > 1 && width(&parts.join(" · ")) > left {
+            parts.pop();
+        }
+        pieces.push(ui.piece(parts.join(" · "), Role::Text));
+    }
+    paint::draw_line(buf, area.x + 1, area.y, room, &pieces);
+    paint::draw_text(buf, area.x + room + 2, area.y, area.width, &clock, ui.style(Role::Text));
+}
