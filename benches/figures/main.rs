@@ -43,6 +43,7 @@ fn main() {
     };
     let [start, idle, large, key, pass, library] =
         ["start", "idle", "large", "key", "pass", "library"].map(wanted);
+    let [traffic, fleet] = ["traffic", "fleet"].map(wanted);
     if wanted("frame") {
         frame::all();
     }
@@ -58,10 +59,10 @@ fn main() {
     // The relays must go on while the benchmark waits for the screen.
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    if wanted("traffic") {
+    if traffic {
         runtime.block_on(traffic::all());
     }
-    if wanted("fleet") {
+    if fleet {
         runtime.block_on(fleet::all());
     }
 }
