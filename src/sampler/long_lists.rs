@@ -12,7 +12,7 @@ use crate::queue::LeaseSummary;
 const FEW_LEASES: u64 = 300;
 /// Lists are read again after a second for each so many rows, but at least every [`LONGEST_REST`].
 const ROWS_PER_SECOND: f64 = 250.0;
-const LONGEST_REST: Duration = Duration::from_millis(5_500);
+const LONGEST_REST: Duration = Duration::from_millis(6_500);
 
 #[derive(Clone, Debug)]
 pub(super) enum LeaseList {
