@@ -59,7 +59,7 @@ pub struct Thresholds {
     pub queue_usage_critical: f64,
     /// Lowest healthy share of claims that get jobs, 0–1.
     pub claim_success: f64,
-    /// p95 from a lost connection to the end of the scan for missed jobs, seconds.
+    /// p95 from a lost connection until the first claims have returned, seconds.
     pub recovery_p95_s: f64,
     /// p99 of the claim statement, milliseconds.
     pub claim_p99_ms: f64,

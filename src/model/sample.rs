@@ -55,7 +55,7 @@ pub struct Vitals {
     pub claim_errors: Reading<Option<f64>>,
     /// The slowest worker's p99 duration of the claim statement.
     pub claim_p99_ms: Reading<Option<f64>>,
-    /// Seconds from a lost connection to the end of the scan for missed jobs, p95 of the slowest worker.
+    /// Seconds from a lost connection until the first claims have returned, p95 of the slowest worker.
     pub recovery_p95: Reading<Option<f64>>,
     /// Reconnects of all workers since they started. If none reports, those that pgwake has seen.
     pub reconnects: Reading<i64>,

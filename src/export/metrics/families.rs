@@ -107,7 +107,9 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_next_scheduled_seconds", QUEUE, "Time until the next scheduled job is due. Missing if none is scheduled.").with_value(|s| flat(&s.next_scheduled)),
     metric("pgwake_arrived_jobs_per_second", QUEUE, "New jobs per second, estimated from the id sequence.").with_value(|s| s.flow.arrived.current().copied()),
     metric("pgwake_done_jobs_per_second", QUEUE, "Finished jobs per second, an estimate.").with_value(|s| s.flow.done.current().copied()),
-    metric("pgwake_workers_alive", QUEUE, "Workers whose heartbeat is recent.").with_value(|s| Some(*s.workers_alive().current()? as f64)),
+    metric("pgwake_workers_alive", QUEUE,
+        "Workers with a heartbeat in the last 15 s, or 60 s if they use the SQL functions. A library's own limit counts for its workers.")
+        .with_value(|s| Some(*s.workers_alive().current()? as f64)),
     metric("pgwake_workers_waiting_for_budget", QUEUE, "Workers that have used up their budget of jobs and wait for the next period.").with_value(|s| Some(alive(s)?.filter(|w| w.budget == BudgetState::Waiting).count() as f64)),
     metric("pgwake_holders", QUEUE, "Workers that hold a lease, among the leases that were read.").with_value(|s| s.holders.current().map(|h| h.len() as f64)),
     metric("pgwake_claim_error_ratio", QUEUE, "Share of claims in the last minute that the server refused. Missing without claims.").with_value(|s| flat(&s.vitals.claim_errors)),
@@ -120,7 +122,7 @@ pub static FAMILIES: &[Family] = &[
         .with_value(|s| s.clients.claims.current()?.jobs_per_claim),
     metric("pgwake_claim_p99_seconds", QUEUE, "How long the statement that claims jobs takes, p99 of the slowest worker.").with_value(|s| flat(&s.vitals.claim_p99_ms).map(|ms| ms / 1e3)),
     metric("pgwake_reconnect_recovery_seconds", QUEUE,
-        "Time from a lost LISTEN connection to the end of the scan for missed jobs, p95 of the slowest worker in the last minute.")
+        "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute.")
         .with_value(|s| flat(&s.vitals.recovery_p95)),
     metric("pgwake_fallback_ratio", QUEUE, "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs.").with_value(|s| flat(&s.vitals.fallback_share)),
     metric("pgwake_worker_jobs_total", &["queue", "outcome"], "Jobs by outcome, as reported by workers since this exporter started. Missing until reports can be read."),
