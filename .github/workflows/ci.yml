@@ -13,3 +13,8 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable
       - run: .ci/run
+  workflows:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v6
+      - uses: docker://rhysd/actionlint:1.7.12

@@ -2,28 +2,103 @@ name: Release
 on:
   push:
     tags: ["v*"]
+  # By hand, it builds and tries the packages, and publishes nothing.
+  workflow_dispatch:
 permissions:
-  contents: write
+  contents: read
 jobs:
   packages:
     strategy:
-      max-parallel: 1 # the first one creates the release
+      fail-fast: false
       matrix:
-        machine: [ubuntu-latest, ubuntu-24.04-arm]
+        machine: [ubuntu-latest, ubuntu-24.04-arm, macos-15-intel, macos-latest]
     runs-on: ${{ matrix.machine }}
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
-      - name: Check that the tag names the version in Cargo.toml
-        run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - name: Build and package on Debian 12, so that the program also runs on older systems
+      - name: Build and try on Debian 12, so that the program also runs on older systems
+        if: runner.os == 'Linux'
         run: |
           docker run --rm --volume "$PWD:/pgwake" --workdir /pgwake rust:1-bookworm sh -ec '
             git config --global --add safe.directory /pgwake
             ./setup --ci
-            .ci/package'
-      - name: Attach the files to the release
+            .ci/package
+            .ci/try-packages'
+      - name: Build and try on macOS
+        if: runner.os == 'macOS'
         run: |
-          gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes
-          gh release upload "$GITHUB_REF_NAME" target/package/* --clobber
+          rustup update stable
+          ./setup
+          brew install coreutils findutils gnu-tar
+          for tools in coreutils findutils gnu-tar; do
+            PATH=$(brew --prefix "$tools")/libexec/gnubin:$PATH
+          done
+          # The usual folder is too long for the path of a socket.
+          export TMPDIR=/tmp
+          .ci/package
+          .ci/try-packages
+      - uses: actions/upload-artifact@v5
+        with:
+          name: ${{ matrix.machine }}
+          path: target/package/pgwake*
+          if-no-files-found: error
+
+  release:
+    if: github.event_name == 'push'
+    needs: packages
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v6
+      - name: Check that Cargo.toml names this version, and this repository for cargo binstall
+        run: |
+          grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+          grep -Fx "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\"" Cargo.toml
+      - uses: actions/download-artifact@v6
+        with:
+          path: target/package
+      - name: Attach the files and their checksums to the release
+        run: |
+          mkdir files
+          # Each machine has made the package pgwake for npm, so one of them is enough.
+          for machine in target/package/*; do cp "$machine"/* files; done
+          (cd files && sha256sum -- pgwake* >SHA256SUMS)
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md files/*
         env:
           GH_TOKEN: ${{ github.token }}
+
+  publish:
+    needs: release
+    strategy:
+      fail-fast: false
+      matrix:
+        registry: [wheels, npm, crate]
+    runs-on: ubuntu-latest
+    environment: release
+    permissions:
+      contents: read
+      id-token: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v6
+      - if: matrix.registry == 'wheels'
+        run: gh release download "$GITHUB_REF_NAME" --pattern '*.whl' --dir dist
+      - if: matrix.registry == 'wheels'
+        uses: pypa/gh-action-pypi-publish@release/v1
+      - name: Publish the programs for npm before the package that depends on them
+        if: matrix.registry == 'npm'
+        run: |
+          gh release download "$GITHUB_REF_NAME" --pattern '*.tgz' --dir dist
+          registry=$(npm config get registry)
+          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
+          for package in dist/pgwake-{linux,darwin}-*.tgz "dist/pgwake-${GITHUB_REF_NAME#v}.tgz"; do
+            npm publish "./$package"
+          done
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+      - if: matrix.registry == 'crate'
+        run: rustup update stable && cargo publish --locked
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}

@@ -17,6 +17,9 @@ use crate::text::{age, count, counted, fit, pad_left, width};
 /// Rows that a report lists.
 const REPORTED: usize = 20;
 const HEADS: [&str; 8] = ["level", "queue", "why", "oldest", "ready", "failed", "workers", "age"];
+const WHY: usize = 2;
+/// A longer reason is whole in the line of evidence.
+const WIDEST_WHY: usize = 48;
 /// The columns from this one on hold numbers.
 const FIRST_NUMBER: usize = 3;
 
@@ -57,7 +60,8 @@ pub(crate) fn text(view: &FleetView) -> String {
     let lines: Vec<_> = view.rows.iter().map(cells).collect();
     let heads = HEADS.map(str::to_owned);
     let widest = |at: usize| lines.iter().chain([&heads]).map(|line| width(&line[at])).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..HEADS.len()).map(widest).collect();
+    let mut widths: Vec<usize> = (0..HEADS.len()).map(widest).collect();
+    widths[WHY] = widths[WHY].min(WIDEST_WHY);
     let aligned = |line: &[String; HEADS.len()]| {
         let align = |(at, text): (usize, &String)| match at < FIRST_NUMBER {
             true => fit(text, widths[at]),

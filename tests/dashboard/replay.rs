@@ -283,7 +283,7 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     run.press("2");
     run.wait("mail.send");
     run.press("\r");
-    run.wait("attempts");
+    run.wait("0 of 5");
     run.press("v");
     run.wait("MARKER-7c1e");
     assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, 0o600);

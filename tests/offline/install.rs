@@ -250,7 +250,10 @@ fn the_package_contains_the_sources_but_no_tests_or_screenshots() {
     }
     for file in files {
         let top = file.split('/').next().unwrap();
-        assert!(!["screenshots", ".ci", "tests", "benches", "target"].contains(&top), "{file}");
+        assert!(
+            !["screenshots", ".ci", "tests", "benches", "packaging", "target"].contains(&top),
+            "{file}"
+        );
     }
 }
 

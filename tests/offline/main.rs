@@ -21,6 +21,7 @@ mod http;
 mod install;
 mod layers;
 mod make_recordings;
+mod manual;
 mod pictures;
 mod text;
 mod version;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::older;
+use crate::{newest, older};
 
 /// Time limit for a driver's command. The driver has a shorter deadline of its own.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -61,6 +61,8 @@ pub struct Driver {
     env: Vec<(String, String)>,
     /// The script that takes the commands, without its extension.
     script: &'static str,
+    /// Whether the library's newest release is installed, instead of the pinned one.
+    pub is_newest: bool,
 }
 
 /// Every library that has a driver here.
@@ -75,6 +77,11 @@ pub fn all() -> Vec<String> {
     names
 }
 
+/// Whether the library comes from a registry. Those in PHP and Ruby are Debian's packages.
+pub fn has_registry(name: &str) -> bool {
+    matches!(Kind::of(&root().join(name)), Some(Kind::Python | Kind::Node | Kind::Rust))
+}
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/peers")
 }
@@ -86,7 +93,15 @@ impl Driver {
         let kind = Kind::of(&root().join(library)).expect("a driver");
         let of_older = root().join(format!("{library}-older"));
         let here = if release.is_some() && of_older.exists() { of_older } else { root().join(library) };
-        Self { name: name.to_owned(), kind, here, home: home.join(name), env, script: "peer" }
+        Self {
+            name: name.to_owned(),
+            kind,
+            here,
+            home: home.join(name),
+            env,
+            script: "peer",
+            is_newest: false,
+        }
     }
 
     /// The same installation, with the script that the comparison of actions uses.
@@ -107,6 +122,13 @@ impl Driver {
         let mut wanted = text(&root().join(library).join(self.kind.list()))?;
         if let Some(release) = release {
             wanted = older::pin(&wanted, library, release)?;
+        } else if self.is_newest {
+            wanted = match self.kind {
+                Kind::Python => newest::requirements(&wanted),
+                Kind::Node => older::pin(&wanted, library, "latest")?,
+                Kind::Rust => newest::crates(&wanted),
+                Kind::Php | Kind::Ruby => return Err("no registry has this library".to_owned()),
+            };
         }
         let mark = self.home.join("installed");
         std::fs::create_dir_all(&self.home).map_err(|e| e.to_string())?;
@@ -155,6 +177,23 @@ impl Driver {
             Kind::Php | Kind::Ruby => return ensure_debian_packages(&wanted),
         }
         std::fs::write(mark, wanted).map_err(|e| e.to_string())
+    }
+
+    /// The packages that the manifest has led to, with their versions.
+    pub fn installed(&self) -> Result<String, String> {
+        let (program, args) = match self.kind {
+            Kind::Python => (self.home.join("venv/bin/pip"), ["freeze", "--local"]),
+            Kind::Node => ("npm".into(), ["ls", "--depth=0"]),
+            _ => ("cargo".into(), ["tree", "--depth=1"]),
+        };
+        let out =
+            Command::new(program).args(args).current_dir(&self.home).output().map_err(|e| e.to_string())?;
+        let text = String::from_utf8_lossy(&out.stdout);
+        Ok(text
+            .lines()
+            .map(|line| line.trim_start_matches(['├', '└', '─', ' ']))
+            .collect::<Vec<_>>()
+            .join(" "))
     }
 
     /// The target folder of the Rust drivers.

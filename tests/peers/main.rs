@@ -1,7 +1,7 @@
 //! Tests against real queue libraries. The figures that pgwake shows without any options must match the library's own
 //! counts. Then pgwake releases a killed worker's job, and the library's worker must run it exactly once more.
 //! For some libraries, every action is also compared with the library's own operation.
-//! Run them with `tests/peers/run [--million] [NAME[@RELEASE]…]`.
+//! Run them with `tests/peers/run [--million] [--newest] [NAME[@RELEASE]…]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -9,6 +9,7 @@ mod actions;
 mod database;
 mod driver;
 mod million;
+mod newest;
 mod older;
 #[path = "../support/program.rs"]
 mod program;
@@ -30,6 +31,12 @@ struct Row {
     found: Vec<(&'static str, Result<String, String>)>,
 }
 
+#[derive(Clone, Copy)]
+struct Wanted {
+    million: bool,
+    newest: bool,
+}
+
 fn main() -> ExitCode {
     let (flags, mut names): (Vec<String>, Vec<String>) =
         std::env::args().skip(1).partition(|a| a.starts_with("--"));
@@ -40,21 +47,25 @@ fn main() -> ExitCode {
         eprintln!("no driver {unknown}; there are: {}", known.join(", "));
         return ExitCode::from(2);
     }
+    let has = |flag: &str| flags.iter().any(|f| f == flag);
+    let wanted = Wanted { million: has("--million"), newest: has("--newest") };
     if names.is_empty() {
-        names = known;
+        names = known.into_iter().filter(|name| !wanted.newest || driver::has_registry(name)).collect();
     }
-    let million = flags.iter().any(|f| f == "--million");
     let password = format!("{:032x}", fastrand::u128(..));
     let options = Options { password: Some(password.clone()), ..Options::default() };
     let server = Server::start(options).expect("a throwaway server");
     let home = std::env::var_os("PEERS_HOME")
         .map_or_else(|| std::env::temp_dir().join("pgwake-peers"), PathBuf::from);
+    // What was the newest release last time may not be so now.
+    let fresh = wanted.newest.then(|| tempfile::tempdir().expect("a folder"));
+    let home = fresh.as_ref().map_or(home, |folder| folder.path().to_owned());
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut rows = Vec::new();
     for name in names {
         eprintln!("== {name}");
         let mut row = Row { name: name.clone(), found: Vec::new() };
-        let outcome = one(&name, &home, (&server, &password), &runtime, million, &mut row);
+        let outcome = one(&name, &home, (&server, &password), &runtime, wanted, &mut row);
         if let Err(e) = outcome {
             row.found.push(("stopped", Err(e)));
         }
@@ -82,7 +93,7 @@ fn one(
     home: &Path,
     (server, password): (&Server, &str),
     runtime: &tokio::runtime::Runtime,
-    million: bool,
+    wanted: Wanted,
     row: &mut Row,
 ) -> Result<(), String> {
     let databases = Databases { server, password };
@@ -93,8 +104,12 @@ fn one(
         row.found.push(("jobs while nobody listened", outcome));
         return Ok(());
     }
-    let driver = Driver::new(name, home, env);
+    let mut driver = Driver::new(name, home, env);
+    driver.is_newest = wanted.newest;
     driver.install()?;
+    if wanted.newest {
+        row.found.push(("installed", driver.installed()));
+    }
     driver.run(&["migrate"])?;
     driver.run(&["finish"])?;
     let (mut holder, held) = driver.hold()?;
@@ -131,7 +146,7 @@ fn one(
         let outcome = runtime.block_on(actions::compare(&driver, &databases, version));
         row.found.push(("actions as the library's own", outcome));
     }
-    if million && !is_older {
+    if wanted.million && !is_older {
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));
     }
     Ok(())

@@ -1,0 +1,29 @@
+name: Weekly
+on:
+  schedule:
+    - cron: "17 4 * * 1"
+  workflow_dispatch:
+permissions:
+  contents: read
+env:
+  CI: "true"
+jobs:
+  postgresql:
+    strategy:
+      fail-fast: false
+      matrix:
+        major: [14, 15, 16, 17, 18, 19]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: tests/versions/run ${{ matrix.major }}
+
+  newest-libraries:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: tests/peers/run --newest
