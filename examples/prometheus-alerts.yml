@@ -23,21 +23,21 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.queue }}: {{ $labels.alert }}"
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeWarning
         expr: last_over_time(pgwake_alert_firing{level="warning"}[5m]) == 1
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.queue }}: {{ $labels.alert }}"
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeCannotJudge
         expr: last_over_time(pgwake_alert_firing{level="unknown"}[5m]) == 1
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.queue }}: {{ $labels.alert }}"
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeNotListening
         expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1
@@ -53,12 +53,12 @@ groups:
     rules:
       - alert: PgwakeBacklogGrows
         # The age of the oldest job goes on growing when the count of jobs has reached its limit.
-        expr: deriv(pgwake_oldest_ready_job_age_seconds[30m]) > 0.1 and on (instance, queue) pgwake_jobs{state="ready"} > 1000
+        expr: deriv(pgwake_oldest_ready_job_age_seconds[30m]) > 0.1 and on (instance, target, queue) pgwake_jobs{state="ready"} > 1000
         for: 30m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.queue }}: workers can't keep up; the oldest job waits longer and longer"
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: workers can't keep up; the oldest job waits longer and longer"
           runbook: pgwake runbook oldest-ready
       - alert: PgwakeNotificationQueueFull
         expr: pgwake_notification_queue_full_in_seconds < 3600
@@ -101,6 +101,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.queue }}: {{ $value }} rows that no claim will ever take"
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $value }} rows that no claim will ever take"
           description: "They have half a lease, or one that never ends. `pgwake status` and the Backlog screen count them."
           runbook: pgwake runbook leases-expired
