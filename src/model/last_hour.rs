@@ -24,7 +24,7 @@ pub struct Rebuilt {
     pub failing: Vec<FailingSince>,
 }
 
-/// Jobs in [`Stretch::SECONDS`] seconds. `None`: the rows don't say.
+/// Jobs in `Stretch::SECONDS` seconds. `None`: the rows don't say.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stretch {
     pub arrived: Option<u64>,
