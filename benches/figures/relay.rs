@@ -1,4 +1,5 @@
-//! A TCP relay in front of a server. It counts the bytes of both directions, and can keep some databases silent.
+//! A TCP relay in front of a server. It counts the bytes of both directions, and can keep some databases
+//! silent.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -61,8 +61,9 @@ pub(super) async fn headless(server: Options, time: Duration) -> Outcome {
         sleep(time).await;
         state.settled(LAST_ANSWER).await;
     };
+    let json = || format!("{:#}\n", state.ask(export::fleet::json));
     let outcome = tokio::select! {
-        () = state.watch_while(&selection.setup, wait) => print(&format!("{:#}\n", state.ask(export::fleet::json))),
+        () = state.watch_while(&selection.setup, wait) => print(&json()),
         name = ends.next() => Err(Failure::failed(format!("stopped by {name}"))),
     };
     outcome.and(demo.shutdown().await.map_err(Failure::failed))

@@ -116,7 +116,9 @@ impl Fleet {
             queues: rows.iter().filter(|row| row.kind == RowKind::Queue).count(),
             rows,
             databases: count(Database::is_counted),
-            unreachable: count(|it| it.down.is_some()),
+            // A server whose list can't be read has at least one database that can't.
+            unreachable: count(|it| it.down.is_some() && it.is_counted())
+                .max(count(|it| it.down.is_some() && !it.is_counted())),
             awaited: count(Database::is_awaited),
             empty: count(|it| matches!(it.member.kind, MemberKind::Listed(_)) && !it.is_counted()),
             closed: self.databases().map(|it| it.unlisted.closed).sum(),
@@ -295,8 +297,8 @@ fn rows_of_server(server: &str, databases: &[&Database], mono: Duration) -> Vec<
     rows
 }
 
-/// The members that one row stands for, because their server is out of reach: two of them have failed since any
-/// member last answered.
+/// The members that one row stands for, because their server is out of reach: two of them have failed since
+/// any member last answered.
 fn lost_together<'a>(databases: &[&'a Database], mono: Duration) -> Vec<&'a Database> {
     let answered = databases.iter().filter_map(|it| it.answered_at).max();
     let downs = databases.iter().filter_map(|it| it.down.as_ref());
@@ -312,7 +314,8 @@ fn lost_together<'a>(databases: &[&'a Database], mono: Duration) -> Vec<&'a Data
     databases.iter().copied().filter(is_lost).collect()
 }
 
-/// Makes one row of a server's problem that several databases report. A database can be read-only by itself.
+/// Makes one row of a server's problem that several databases report. A database can be read-only by
+/// itself.
 fn merge_findings(server: &str, rows: Vec<QueueRow>, readable: usize) -> Vec<QueueRow> {
     let mut by_finding: BTreeMap<&str, Vec<QueueRow>> = BTreeMap::new();
     for row in rows {

@@ -1,4 +1,5 @@
-//! A row in the table of all queues: a verdict and a few figures. A problem that isn't one queue's gets its own row.
+//! A row in the table of all queues: a verdict and a few figures. A problem that isn't one queue's gets its
+//! own row.
 
 use std::cmp::Reverse;
 
@@ -136,7 +137,8 @@ pub(crate) fn verdict(name: &'static str, level: Level, headline: &str, detail: 
     Diagnosis { name, level, headline: headline.to_owned(), detail: detail.to_owned(), since: None }
 }
 
-/// Worst first. Among equals, a server comes before its queues. Figures don't count, so that rows keep their places.
+/// Worst first. Among equals, a server comes before its queues. Figures don't count, so that rows keep
+/// their places.
 pub(crate) fn sort(rows: &mut [QueueRow]) {
     let rank = |row: &QueueRow| (Reverse(row.level()), row.kind != RowKind::Server);
     rows.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| a.identity().cmp(&b.identity())));
@@ -162,7 +164,8 @@ pub(crate) fn sum_up(healthy: &[&QueueRow]) -> QueueRow {
     let figures = || healthy.iter().filter_map(|row| row.figures.as_ref());
     let rates: Vec<f64> = figures().filter_map(|it| it.done_per_second).collect();
     let at_least = if rates.len() < healthy.len() { "≥" } else { "" };
-    let done = (!rates.is_empty()).then(|| format!("{at_least}{} done", rate(rates.iter().sum())));
+    let sum: f64 = rates.iter().sum();
+    let done = (sum > 0.0 || at_least.is_empty()).then(|| format!("{at_least}{} done", rate(sum)));
     let oldest = figures().filter_map(|it| *it.oldest.current()?).max_by(f64::total_cmp);
     let is_empty = figures().all(|it| it.ready.current() == Some(&0));
     let waiting = match oldest {

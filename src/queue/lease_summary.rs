@@ -9,7 +9,8 @@ use super::read::lease;
 use crate::model::{Holder, Lease};
 use crate::postgres::{Error, Fields, Param, Session};
 
-/// `{leases}` has the parameters $1 and $2. $3 is the number of first leases. Rows without a place are workers.
+/// `{leases}` has the parameters $1 and $2. $3 is the number of first leases. Rows without a place are
+/// workers.
 const SUMMARY: &str = "\
 with l(id, token, holder, kind, until, attempts, most, queue, started, expiries) as materialized ({leases}),
 n as materialized (select l.*, row_number() over () as place from l)

@@ -1,4 +1,5 @@
-//! The statements of a fast pass that are about one queue. Those whose answer the counts give away aren't sent.
+//! The statements of a fast pass that are about one queue. Those whose answer the counts give away aren't
+//! sent.
 
 use std::time::Duration;
 
@@ -72,7 +73,8 @@ pub(super) async fn ask_queue(session: &Session, queue: &Queue, questions: Queue
             (None, _) => queue::workers(session, queue.name()).await,
         }
     };
-    // Keep `counts` and `arrived` together: done = arrived - counted, so a job added between them would count as done.
+    // Keep `counts` and `arrived` together: done = arrived - counted, so a job added between them would
+    // count as done.
     let (counts, arrived, oldest, next, leases, workers, locked, pauses, claimable) = join!(
         queue.counts(session, sampling.cap),
         queue.arrived(session),

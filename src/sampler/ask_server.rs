@@ -116,7 +116,8 @@ pub(super) async fn ask_server(
     }
     let (usage, connections, sessions) =
         figures.or(known).map(|it| (it.usage, it.connections, it.sessions)).unwrap_or_default();
-    // Some session of a busy server always waits. In a fleet, that matters only to a queue whose table is locked.
+    // Some session of a busy server always waits. In a fleet, that matters only to a queue whose table is
+    // locked.
     let summary = reading(summary, now)
         .map(|all| LockSummary { waits: all.waits && (shared.is_none() || all.tables), ..all.clone() });
     let mut answers = ServerAnswers {

@@ -80,7 +80,8 @@ impl Known {
         Ok(Self { server, queues, read_only_default, listing, stamp: stamp.ok(), release_warnings })
     }
 
-    /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting changes.
+    /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting
+    /// changes.
     pub(super) fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
         match &self.read_only_default {
             _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),

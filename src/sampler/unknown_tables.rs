@@ -4,7 +4,8 @@ use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Queue};
 
-/// Finds the tables that look like queues, apart from those of `open` queues. Their names differ from all others.
+/// Finds the tables that look like queues, apart from those of `open` queues. Their names differ from all
+/// others.
 pub(crate) async fn find_tables(
     session: &Session,
     open: &[Queue],

@@ -94,7 +94,7 @@ async fn a_server_that_is_down_gets_one_row() {
     let config = Config::of(&[("a", &a, ""), ("b", &b, ""), ("c", &c, "")]);
     let ran = run(&["status", "--fleet", "--json"], &config.env(), "");
     let json: Value = serde_json::from_str(&ran.out).unwrap();
-    assert_eq!(rows(&ran).len(), 1, "{ran:?}");
+    assert!(matches!(&rows(&ran)[..], [row] if row.ends_with(": no server at socket")), "{ran:?}");
     assert_eq!(json["rows"][0]["covers"], serde_json::json!(["a", "b", "c"]));
     let page = run(&["metrics", "--once", "--fleet"], &config.env(), "").out;
     assert_eq!(

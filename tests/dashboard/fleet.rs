@@ -91,7 +91,8 @@ async fn an_owner_is_trusted_when_its_row_is_opened() {
     let db = migrated().await;
     let owner = format!("owner_of_{}", db.name);
     let give = format!(
-        "create role {owner}; alter table pgwake.jobs owner to {owner}; alter table pgwake.outbox owner to {owner}"
+        "create role {owner}; alter table pgwake.jobs owner to {owner};
+         alter table pgwake.outbox owner to {owner}"
     );
     db.connect().await.batch_execute(&give).await.unwrap();
     let config = Config::of(&[("app", db.conninfo(), "")]);

@@ -73,7 +73,8 @@ async fn each_outage_of_a_real_worker_is_one_event_with_its_reason() {
         tokio::time::sleep(std::time::Duration::from_millis(1500)).await;
     }
     // The pane beside the list repeats the selected event.
-    let is_listed = |line: &&str| line.split("││").next().is_some_and(|it| it.contains("reconnected after"));
+    let is_listed =
+        |line: &&str| line.split("││").next().is_some_and(|it| it.contains("reconnected after"));
     assert_eq!(watch.screen('7').lines().filter(is_listed).count(), 3);
     let later = Watch::start(db.conninfo()).await;
     assert_eq!(later.text().matches("reconnected after").count(), 3, "{}", later.text());

@@ -12,8 +12,8 @@ pub(super) use state::State;
 
 #[derive(Clone, Debug, Default, Args)]
 pub struct FleetArgs {
-    /// Watch all targets of the configuration file, or those whose names match, as in --fleet='prod-*,billing'. With
-    /// --each-database, the pattern chooses databases.
+    /// Watch all targets of the configuration file, or those whose names match, as in
+    /// --fleet='prod-*,billing'. With --each-database, the pattern chooses databases.
     #[arg(long, value_name = "PATTERN")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "*")]
     pub fleet: Option<String>,

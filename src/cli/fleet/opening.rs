@@ -94,7 +94,8 @@ impl Opener<'_> {
         Ok((setup, answered.await??))
     }
 
-    /// Lets the members of this origin that are down try again at once. `takes_password`: with that of `attempt`.
+    /// Lets the members of this origin that are down try again at once. `takes_password`: with that of
+    /// `attempt`.
     fn wake(&self, attempt: &Attempt, takes_password: bool) {
         let Some(chosen) = self.chosen(&attempt.member) else { return };
         let is_down = self
@@ -108,7 +109,8 @@ impl Opener<'_> {
         });
     }
 
-    /// Asks at the terminal. Returns the next attempt, unless the person gives up or there's no dashboard to open.
+    /// Asks at the terminal. Returns the next attempt, unless the person gives up or there's no dashboard
+    /// to open.
     pub(super) fn ask(&self, mut attempt: Attempt, failure: &Failure) -> Result<Option<Attempt>, Failure> {
         let Some(chosen) = self.chosen(&attempt.member) else { return Ok(None) };
         let Some(owner) = &failure.untrusted else {

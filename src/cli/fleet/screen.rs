@@ -1,5 +1,5 @@
-//! `pgwake --fleet`: the table of a fleet, and the dashboards that are opened from it. One thread samples the fleet
-//! all the time.
+//! `pgwake --fleet`: the table of a fleet, and the dashboards that are opened from it. One thread samples
+//! the fleet all the time.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,5 @@
-//! Chooses the targets of a fleet, and resolves their connection settings. It never waits for one of several targets.
+//! Chooses the targets of a fleet, and resolves their connection settings. It never waits for one of
+//! several targets.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;

@@ -19,7 +19,8 @@ use crate::text::clean;
 
 const MAX_DATABASES: usize = 5_000;
 
-/// A connection limit of -2 marks a database that's half dropped. Hosted servers let nobody into their own databases.
+/// A connection limit of -2 marks a database that's half dropped. Hosted servers let nobody into their own
+/// databases.
 const DATABASES: &str = "\
 select datname::text, has_database_privilege(oid, 'connect') from pg_database
 where datallowconn and not datistemplate and datconnlimit <> -2

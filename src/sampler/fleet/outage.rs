@@ -36,6 +36,9 @@ fn classify(error: &Error) -> (OutageKind, String) {
         (Error::Connect { .. }, None) if loss.message.contains("onnection refused") => {
             named(OutageKind::Server, "connection refused")
         }
+        (Error::Connect { .. }, None) if loss.message.starts_with("No such file") => {
+            named(OutageKind::Server, "no server at socket")
+        }
         // too_many_connections is also the code for the limit of one role or database
         (_, Some("53300")) if loss.message.contains('"') => (OutageKind::Database, loss.message),
         (Error::Connect { .. } | Error::Statement(_), code) if code.is_none_or(is_of_server) => {

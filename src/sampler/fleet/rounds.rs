@@ -51,7 +51,8 @@ impl<'a> Rounds<'a> {
         self.checked = None;
     }
 
-    /// Reads once. A missed short deadline, or a kept session that has ended meanwhile, gets a second attempt.
+    /// Reads once. A missed short deadline, or a kept session that has ended meanwhile, gets a second
+    /// attempt.
     pub(super) async fn look<R: Reader>(
         &mut self,
         conninfo: &Conninfo,
@@ -125,8 +126,8 @@ impl<'a> Rounds<'a> {
         }
     }
 
-    /// Waits for the next look, at most `at_most`. The first pause is shortened at random, which spreads the members
-    /// over the interval.
+    /// Waits for the next look, at most `at_most`. The first pause is shortened at random, which spreads
+    /// the members over the interval.
     pub(super) async fn pause(&mut self, at_most: Option<Duration>) {
         let now = Instant::now();
         let due = match self.due {

@@ -16,7 +16,8 @@ use crate::queue::profile::Profile;
 #[derive(Clone)]
 pub(crate) struct Origin {
     pub member: Member,
-    /// Changes when a person has typed a password or trusts an owner. Members that are down then try again at once.
+    /// Changes when a person has typed a password or trusts an owner. Members that are down then try again
+    /// at once.
     pub conninfo: watch::Receiver<Conninfo>,
     pub profiles: Arc<[Profile]>,
     /// For a list: what its members' names begin with.

@@ -75,7 +75,8 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
     let bar = ui.theme.bar(row.bar.as_deref());
     let mark = ui.piece(format!("{} ", level_symbol(row.level())), level);
     let mut name = vec![mark];
-    name.extend(grid::text_cell(ui, &row.name, w[0].saturating_sub(MARK), Role::Text));
+    let room = w[0].saturating_sub(MARK);
+    name.extend(grid::text_cell(ui, &compact(&row.name, room), room, Role::Text));
     // Without room for the label, the target's colour takes the gap after the symbol.
     if let Some(bar) = bar.filter(|_| w[1] == 0 || row.label.is_none()) {
         name.splice(..1, [ui.piece(level_symbol(row.level()), level), (" ".to_owned(), bar)]);
@@ -100,6 +101,15 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
         jobs(figures.map(|it| &it.workers), w[6]),
         age_cell(ui, row, w[7]),
     ]
+}
+
+/// Leaves out what doesn't tell rows apart, if the name is too long. The rows below the table have all of
+/// it.
+fn compact(name: &str, cells: usize) -> String {
+    if width(name) <= cells {
+        return name.to_owned();
+    }
+    name.trim_end_matches(" (guessed)").trim_start_matches("server ").replacen(" / ", "/", 1)
 }
 
 fn figure<T>(

@@ -1,4 +1,5 @@
-//! The lines of the table of all queues. They keep their order while a person reads, and healthy queues are folded.
+//! The lines of the table of all queues. They keep their order while a person reads, and healthy queues are
+//! folded.
 
 use std::collections::{HashMap, HashSet};
 
@@ -91,8 +92,8 @@ pub(super) fn put_in_order(rows: &[QueueRow], fold: Fold, selected: Option<&RowK
     others.into_iter().cloned().chain(sum).chain(shown).map(QueueLine::new).collect()
 }
 
-/// Gives the old lines their new figures. A row that's new takes the place of its database's old row, or comes
-/// before the healthy ones.
+/// Gives the old lines their new figures. A row that's new takes the place of its database's old row, or
+/// comes before the healthy ones.
 pub(super) fn keep_order(old: Vec<QueueLine>, wanted: Vec<QueueLine>, rows: &[QueueRow]) -> Vec<QueueLine> {
     let sum = wanted.iter().map(|line| &line.row).find(|row| row.kind == RowKind::Healthy).cloned();
     let current: HashMap<_, _> = rows.iter().chain(&sum).map(|row| (row.identity(), row)).collect();
