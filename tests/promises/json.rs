@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::list::{Lines, List};
 use crate::program::run;
 use crate::stored::{restore, side_by_side, succeed};
+use crate::support::queue::migrated;
 use crate::support::{DEADLINE, copied};
 
 /// Each command, and arguments that aren't part of its name in the list.
@@ -73,6 +74,17 @@ fn keys_of_the_headless_demo_stay() {
     // Deeper keys depend on what the demo happens to be doing. They're those of `status`.
     lines.retain(|line| line.matches('.').count() <= 2 && !line.contains(FIGURE));
     List::open("json-demo").check(&lines);
+}
+
+#[tokio::test]
+async fn keys_of_a_fleet_stay() {
+    let db = migrated().await;
+    let pattern = format!("--fleet={}", db.name);
+    let mut lines =
+        keys_printed_by("fleet", &["status", "--json", "--each-database", &pattern, db.conninfo()]);
+    // Those are the keys of `status`.
+    lines.retain(|line| !line.contains(".status.") && !line.contains(FIGURE));
+    List::open("json-fleet").check(&lines);
 }
 
 fn keys_printed_by(command: &str, args: &[&str]) -> Lines {
