@@ -146,8 +146,9 @@ pub(super) async fn run_pass(
         let answers = queues.iter().zip(questions).map(|(queue, it)| ask_queue(session, queue, it));
         let point = HistoryPoint::read(session, &queues, rewinds.watch.asks_server());
         let clients = Box::pin(rewinds.clients.ask(session, &queues, pass.shared.is_none()));
-        let server = ask_server(session, &queues, of_server);
-        join!(server, join_all(answers), only_if(pass.checks_history, point), clients)
+        // Boxed, because a debug build copies a future onto the stack at each level.
+        let server = Box::pin(ask_server(session, &queues, of_server));
+        join!(server, join_all(answers), only_if(pass.checks_history, Box::pin(point)), clients)
     };
     let ((server, answers, point, clients), worked_ms) =
         server_figures::measure(session, probe_timeout, run).await;
