@@ -13,7 +13,7 @@ use crate::fixtures::{self, END, end};
 use crate::{ms, quantile};
 
 /// The number of frames to time for each screen.
-const FRAMES: usize = 2_000;
+const FRAMES: usize = 200;
 
 pub fn all() {
     let mut app = fixtures::connected(fixtures::setup());

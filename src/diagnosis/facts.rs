@@ -1,5 +1,7 @@
 //! The facts by which findings are judged.
 
+use std::collections::HashSet;
+
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
@@ -113,7 +115,9 @@ impl<'a> Facts<'a> {
         let c = &self.sample.counts;
         let live = c.running.current()?.saturating_sub(self.expired()?);
         let holders = self.sample.holders.current().into_iter().flatten();
-        let of_gone: u64 = holders.filter(|h| self.is_gone(&h.name)).map(|h| h.held - h.expired).sum();
+        let gone = self.gone_names();
+        let of_gone: u64 =
+            holders.filter(|h| gone.contains(h.name.as_str())).map(|h| h.held - h.expired).sum();
         Some(live.saturating_sub(of_gone))
     }
 
@@ -147,9 +151,21 @@ impl<'a> Facts<'a> {
         self.sample.workers.current().into_iter().flatten().filter(move |w| !w.is_alive(at))
     }
 
+    /// The names for which [`Facts::is_gone`] holds. Asking that for each of hundreds of workers is slow.
+    pub(super) fn gone_names(&self) -> HashSet<&'a str> {
+        let (others, at) =
+            (self.sample.library_workers.current().into_iter().flatten(), self.sample.taken_at);
+        let mut gone: HashSet<&str> =
+            others.clone().filter(|w| !w.is_alive(at)).map(|w| w.name.as_str()).collect();
+        others.filter(|w| w.is_alive(at)).for_each(|w| _ = gone.remove(w.name.as_str()));
+        gone.extend(self.gone_workers().map(|w| w.name.as_str()));
+        gone
+    }
+
     pub(super) fn is_gone(&self, worker: &str) -> bool {
+        let mut own = self.sample.workers.current().into_iter().flatten();
         let others = self.sample.library_workers.current().into_iter().flatten();
-        self.gone_workers().any(|w| w.name == worker)
+        own.any(|w| w.name == worker && !w.is_alive(self.sample.taken_at))
             || others.filter(|w| w.name == worker).map(|w| w.is_alive(self.sample.taken_at)).max()
                 == Some(false)
     }

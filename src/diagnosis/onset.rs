@@ -159,8 +159,9 @@ fn last_heartbeat(facts: Facts<'_>) -> Option<DateTime<Utc>> {
 /// The earliest last sign of life among the dead workers that hold jobs.
 fn first_death(facts: Facts<'_>) -> Option<DateTime<Utc>> {
     let holders = facts.sample.holders.current()?.iter();
-    let deaths = holders.filter_map(|holder| {
-        facts.death(Held {
+    let deaths = facts.deaths();
+    let ends = holders.filter_map(|holder| {
+        deaths.of(Held {
             holder: &holder.name,
             since: holder.oldest_since,
             expires: holder.next_expiry,
@@ -168,5 +169,5 @@ fn first_death(facts: Facts<'_>) -> Option<DateTime<Utc>> {
         let beats = heartbeats(facts).filter(|(name, _)| *name == holder.name && facts.is_gone(name));
         beats.map(|(_, at)| at).max().max(holder.oldest_since).or(holder.next_expiry)
     });
-    deaths.min()
+    ends.min()
 }

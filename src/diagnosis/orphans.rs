@@ -1,5 +1,7 @@
 //! Leases whose worker is proven to be gone, and what will become of them.
 
+use std::collections::{HashMap, HashSet};
+
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::facts::Facts;
@@ -40,30 +42,54 @@ pub(super) struct Held<'a> {
     pub expires: Option<DateTime<Utc>>,
 }
 
-impl Facts<'_> {
-    pub(super) fn death(&self, held: Held<'_>) -> Option<Death> {
-        let sample = self.sample;
-        if self.is_gone(held.holder) || self.has_outlived_all(held) {
+/// The workers by name, to judge many leases.
+pub(super) struct Deaths<'a> {
+    facts: Facts<'a>,
+    gone: HashSet<&'a str>,
+    /// When the oldest process of each name started.
+    starts: HashMap<&'a str, DateTime<Utc>>,
+}
+
+impl Deaths<'_> {
+    pub(super) fn of(&self, held: Held<'_>) -> Option<Death> {
+        let sample = self.facts.sample;
+        if self.gone.contains(held.holder) || self.facts.has_outlived_all(held) {
             return Some(Death::Dead);
         }
-        // A row of a worker that uses the SQL functions begins with a call, not with its process.
-        let own = sample.workers.current().into_iter().flatten().filter(|w| !w.uses_sql());
-        let own = own.filter(|w| w.name == held.holder).map(|w| w.started_at);
-        let others = sample.library_workers.current().into_iter().flatten();
-        let others = others.filter(|w| w.name == held.holder).filter_map(|w| w.started_at);
-        if own.chain(others).min().zip(held.since).is_some_and(|(start, since)| since + SAME_TIME < start) {
+        if self
+            .starts
+            .get(held.holder)
+            .zip(held.since)
+            .is_some_and(|(start, since)| since + SAME_TIME < *start)
+        {
             return Some(Death::Restarted);
         }
         let follows_heartbeat = sample.ways.leases_follow_heartbeats();
         (follows_heartbeat && held.expires.is_some_and(|at| at <= sample.taken_at)).then_some(Death::Silent)
     }
+}
+
+impl<'a> Facts<'a> {
+    pub(super) fn deaths(&self) -> Deaths<'a> {
+        // A row of a worker that uses the SQL functions begins with a call, not with its process.
+        let own = self.sample.workers.current().into_iter().flatten().filter(|w| !w.uses_sql());
+        let others = self.sample.library_workers.current().into_iter().flatten();
+        let others = others.filter_map(|w| Some((w.name.as_str(), w.started_at?)));
+        let mut starts = HashMap::new();
+        for (name, start) in own.map(|w| (w.name.as_str(), w.started_at)).chain(others) {
+            let first = starts.entry(name).or_insert(start);
+            *first = start.min(*first);
+        }
+        Deaths { facts: *self, gone: self.gone_names(), starts }
+    }
 
     /// Whether a worker that's gone may hold leases, by the sums for each worker.
     pub(crate) fn has_dead_holder(&self) -> bool {
+        let deaths = self.deaths();
         self.sample.holders.value().into_iter().flatten().any(|holder| {
             let held =
                 Held { holder: &holder.name, since: holder.oldest_since, expires: holder.next_expiry };
-            self.death(held).is_some()
+            deaths.of(held).is_some()
         })
     }
 

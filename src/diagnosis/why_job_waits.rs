@@ -140,7 +140,7 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
     let now = facts.sample.taken_at;
     let holder = job.row.holder.as_deref().unwrap_or("an unnamed worker");
     let left = job.expires.map(|expires| (expires - now).as_seconds_f64());
-    let death = facts.death(Held { holder, since: job.started, expires: job.expires });
+    let death = facts.deaths().of(Held { holder, since: job.started, expires: job.expires });
     match (left, death) {
         (Some(left), _) if left <= 0.0 => {
             let lease = match death {

@@ -9,7 +9,8 @@ finding!("job-runs-long", "a job takes far too long", Warn, Lasts::ConfirmedFact
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
-    let is_live = |lease: &&Lease| !lease.is_expired(s.taken_at) && !facts.is_gone(&lease.holder);
+    let gone = facts.gone_names();
+    let is_live = |lease: &&Lease| !lease.is_expired(s.taken_at) && !gone.contains(lease.holder.as_str());
     // Looking up a type's past for each of thousands of leases would slow down the screen.
     let shortest = s
         .ways

@@ -45,15 +45,16 @@ fn find_orphans<'a>(facts: Facts<'_>, leases: &'a [Lease]) -> BTreeMap<(&'a str,
         by_holder.entry(&lease.holder).or_default().push(lease);
     }
     let mut orphans: BTreeMap<_, Vec<&Lease>> = BTreeMap::new();
+    let deaths = facts.deaths();
     for (holder, leases) in by_holder {
         // Looking up the worker for each of thousands of leases would slow down the screen.
         let since = leases.iter().filter_map(|lease| lease.since).min();
         let expires = leases.iter().filter_map(|lease| lease.expires).min();
-        if facts.death(Held { holder, since, expires }).is_none() {
+        if deaths.of(Held { holder, since, expires }).is_none() {
             continue;
         }
         for lease in leases {
-            if let Some(death) = facts.death(Held { holder, since: lease.since, expires: lease.expires }) {
+            if let Some(death) = deaths.of(Held { holder, since: lease.since, expires: lease.expires }) {
                 orphans.entry((holder, death)).or_default().push(lease);
             }
         }
