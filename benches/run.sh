@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures every figure in benches/RESULTS.md on throwaway servers: run.sh [quick] [PART…]
+# Runs the benchmarks of benches/RESULTS.md on throwaway servers: run.sh [quick] [PART…]
 # Parts: figures (the dashboard), drain (the worker), producers, worker_limits (time limits), peers (other queues,
 # installed into target/peers). All parts run by default. `quick` shortens drain, producers and peers.
 set -euo pipefail
