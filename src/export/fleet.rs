@@ -6,6 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use serde_json::{Value, json};
 
+use super::json::diagnosis;
 use super::report::quoted;
 use super::text::{DATE_AND_TIME, since_text};
 use crate::diagnosis::fleet::Database;
@@ -129,21 +130,13 @@ pub(crate) fn json(fleet: &Fleet, mono: Duration) -> Value {
 }
 
 fn row_json(row: &QueueRow) -> Value {
-    let verdict = &row.verdict;
     json!({
         "name": row.name,
         "target": Some(&row.target).filter(|_| row.covers.is_empty()),
         "queue": Some(&row.queue).filter(|_| row.kind == RowKind::Queue),
         "covers": row.covers,
         "age_seconds": row.age_s,
-        "diagnosis": {
-            "name": verdict.name,
-            "level": verdict.level.word(),
-            "headline": verdict.headline,
-            "detail": verdict.detail,
-            "since": verdict.since.map(|since| since.at),
-            "since_or_earlier": verdict.since.map(|since| since.or_earlier),
-        },
+        "diagnosis": diagnosis(&row.verdict),
     })
 }
 

@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::old_keys::with_old_keys;
+use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Quality, Reading, Sample, ScanReason, Server,
@@ -41,14 +42,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "channel": properties.and_then(|f| f.channel.as_ref()),
         "channels": properties.map(|f| f.all_channels().collect::<Vec<_>>()),
         "taken_at": s.taken_at,
-        "diagnosis": {
-            "name": found.name,
-            "level": found.level.word(),
-            "headline": found.headline,
-            "detail": found.detail,
-            "since": found.since.map(|since| since.at),
-            "since_or_earlier": found.since.map(|since| since.or_earlier),
-        },
+        "diagnosis": diagnosis(&found),
         "pauses": s.pauses.value(),
         "ready": reading(&s.counts.ready),
         "scheduled": reading(&s.counts.scheduled),
@@ -97,6 +91,17 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         out.extend(more);
     }
     out
+}
+
+pub(super) fn diagnosis(found: &Diagnosis) -> Value {
+    json!({
+        "name": found.name,
+        "level": found.level.word(),
+        "headline": found.headline,
+        "detail": found.detail,
+        "since": found.since.map(|since| since.at),
+        "since_or_earlier": found.since.map(|since| since.or_earlier),
+    })
 }
 
 /// Possible causes of a stuck queue, and sessions that this role may not see.

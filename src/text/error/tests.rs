@@ -27,7 +27,8 @@ fn a_cause_is_the_exception_and_its_message_in_every_language() {
         ),
         ("Aws::S3::Errors::NoSuchKey: gone\napp/a.rb:3", "Aws::S3::Errors::NoSuchKey: gone"),
         (
-            "a.JobException: failed\n\tat a.B.c(B.java:1)\nCaused by: a.Middle: x\n\tat a.B\nCaused by: java.io.IOException: full\n\t... 3 more",
+            "a.JobException: failed\n\tat a.B.c(B.java:1)\nCaused by: a.Middle: x\n\tat a.B\n\
+             Caused by: java.io.IOException: full\n\t... 3 more",
             "a.JobException: failed, caused by java.io.IOException: full",
         ),
         (
