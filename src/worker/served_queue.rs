@@ -113,10 +113,13 @@ impl ServedQueue {
     /// Begins a scan unless the table is locked. A running scan claims again and keeps the `stronger` reason.
     ///
     /// A fallback scan counts as a notify scan if a wake-up is pending, because that wake-up announced the jobs.
+    /// If it resumes a postponed scan, it has that scan's reason.
     pub(super) fn begin_scan(&mut self, reason: ScanReason, now: Instant) {
         let woken = self.debounce.scanned(now);
+        let postponed = self.timed_scan.filter(|_| self.unfinished).map(|(_, reason)| reason);
         let reason = match (reason, woken) {
             (ScanReason::Fallback, Some(_)) => ScanReason::Notify,
+            (ScanReason::Fallback, None) => postponed.unwrap_or(reason),
             _ => reason,
         };
         if self.locked_until.is_some_and(|until| now < until) {

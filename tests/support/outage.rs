@@ -121,6 +121,11 @@ impl Stage {
             .stderr(fs::File::create(&log).unwrap())
             .spawn()
             .unwrap();
+        // The dashboard must see the worker before its first job, or that job is missing from the worker's figures.
+        let admin = patiently(db.conninfo()).await;
+        let has_reported = async || number(&admin, "select count(*) from pgwake.workers").await == 1;
+        wait_until("the worker reports", DEADLINE, async || has_reported().await.then_some(())).await;
+        drop(admin);
         let screen = Screen::start(&[&text, "--profile", "jobs"], env, (200, 50));
         screen.wait("all is well", is_well);
         let mut stage = Self { server, db, screen, text, worker, log, effects, wanted: 0 };

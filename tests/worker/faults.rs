@@ -303,3 +303,25 @@ async fn a_job_whose_result_is_always_rejected_is_claimed_again() {
     let _worker = bench.start(short, Effects::default().handler()).await;
     bench.until(1, "another attempt", "select count(*) from pgwake.jobs where attempts > 1").await;
 }
+
+/// The pauses between failed claims soon get longer than the fallback interval, so the timer begins the next scan.
+#[tokio::test]
+async fn jobs_whose_claims_failed_count_as_found_by_their_wakeup() {
+    let bench = Bench::new().await;
+    let s = config::WorkerSettings { fallback: Duration::from_secs(1), ..settings() };
+    let worker = bench.start(s, Effects::default().handler()).await;
+    bench
+        .run(
+            "create function public.refuse() returns trigger language plpgsql as $$ begin
+               raise exception 'no space left on device' using errcode = '53100';
+             end $$;
+             create trigger refuse before update on pgwake.jobs for each row execute function public.refuse()",
+        )
+        .await;
+    bench.enqueue(3).await;
+    let failed = |event: &WorkerEvent| matches!(event, WorkerEvent::ClaimFailed { .. });
+    worker.until("six failed claims", |_| worker.count(failed) >= 6).await;
+    bench.run("drop trigger refuse on pgwake.jobs").await;
+    bench.until_counter("jobs_done", 3).await;
+    assert_eq!((bench.counter("found_notify").await, bench.counter("found_fallback").await), (3, 0));
+}
