@@ -14,6 +14,8 @@ pub(super) struct Debounce {
     eager: bool,
     pending: Option<Pending>,
     last_scan: Option<Instant>,
+    /// The last scan that served a wake-up. A scan by a timer doesn't mean that the queue is busy.
+    last_woken_scan: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -24,7 +26,7 @@ struct Pending {
 
 impl Debounce {
     pub(super) fn new(window: Duration, eager: bool) -> Self {
-        Self { window, eager, pending: None, last_scan: None }
+        Self { window, eager, pending: None, last_scan: None, last_woken_scan: None }
     }
 
     /// Registers a wake-up. `jitter` (0 to 1) makes the wait 0.5 to 1.5 windows long, so that workers that get the same
@@ -33,7 +35,7 @@ impl Debounce {
         if self.pending.is_some() {
             return;
         }
-        let is_first = self.last_scan.is_none_or(|at| now.duration_since(at) >= self.window);
+        let is_first = self.last_woken_scan.is_none_or(|at| now.duration_since(at) >= self.window);
         let mut wait = self.window.mul_f64(0.5 + jitter);
         if (LEAST..=MOST).contains(&self.window) {
             wait = wait.clamp(LEAST, MOST);
@@ -59,7 +61,9 @@ impl Debounce {
     /// Records that a scan begins, for any reason. Clears the pending wake-up and returns when it arrived.
     pub(super) fn scanned(&mut self, now: Instant) -> Option<Instant> {
         self.last_scan = Some(now);
-        self.pending.take().map(|p| p.first)
+        let served = self.pending.take()?;
+        self.last_woken_scan = Some(now);
+        Some(served.first)
     }
 }
 
@@ -104,6 +108,19 @@ mod tests {
         }
         assert!((45..=51).contains(&scans.len()), "{} scans in 10 s", scans.len());
         assert!(scans.iter().all(|delay| *delay <= ms(300)));
+    }
+
+    #[test]
+    fn only_a_recent_wakeup_makes_an_eager_worker_wait() {
+        let t = Instant::now();
+        let mut d = Debounce::new(WINDOW, true);
+        // A timer began this scan.
+        d.scanned(t);
+        d.wake_up(t + ms(10), 0.5);
+        assert_eq!(d.due(), Some(t + ms(10)));
+        d.scanned(t + ms(10));
+        d.wake_up(t + ms(20), 0.5);
+        assert_eq!(d.due(), Some(t + ms(220)));
     }
 
     #[test]

@@ -161,8 +161,6 @@ async fn eager_mode_scans_at_once_and_debounces_the_following_wakeups() {
         let bench = Bench::new().await;
         let s = config::WorkerSettings { eager: true, debounce, ..settings() };
         let worker = bench.start(s, Effects::default().handler()).await;
-        // Eager mode only scans at once after a quiet period.
-        tokio::time::sleep(debounce + Duration::from_millis(100)).await;
         bench.enqueue(1).await;
         bench.until_counter("found_notify", 1).await;
         let waited: f64 = bench.text("select wake_p99_ms from pgwake.workers").await.parse().unwrap();
