@@ -11,7 +11,7 @@ use crate::queue::LeaseSummary;
 /// Up to this many leases are always listed in full.
 const FEW_LEASES: u64 = 300;
 /// Lists are read again after a second for each so many rows, but at least every [`LONGEST_REST`].
-const ROWS_PER_SECOND: f64 = 250.0;
+const ROWS_PER_SECOND: f64 = 200.0;
 const LONGEST_REST: Duration = Duration::from_millis(6_500);
 
 #[derive(Clone, Debug)]
