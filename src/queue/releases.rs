@@ -46,8 +46,8 @@ const RANGES: [Range; 4] = [
     Range {
         profile: "graphile-worker",
         library: "Graphile Worker",
-        releases: "0.15 to 0.17",
-        versions: Some(Versions { table: "migrations", column: "id", oldest: 14, newest: 19 }),
+        releases: "0.15 to 0.18",
+        versions: Some(Versions { table: "migrations", column: "id", oldest: 14, newest: 20 }),
     },
     Range {
         profile: "graphile-worker",

@@ -15,6 +15,7 @@ pub const RELEASES: &[&str] = &[
     "django-tasks@0.8.1",
     "graphile-worker@0.15.1",
     "graphile-worker@0.16.6",
+    "graphile-worker@0.17.3",
     "pg-boss@9.0.3",
     "pg-boss@10.0.0",
     "pg-boss@10.0.6",

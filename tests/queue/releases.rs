@@ -112,7 +112,7 @@ async fn a_release_that_no_profile_fits_is_named_with_the_supported_range() {
         (
             graphile_0_13,
             "graphile_worker.jobs (schema version 10) is too old",
-            "Graphile Worker 0.15 to 0.17",
+            "Graphile Worker 0.15 to 0.18",
         ),
         (renamed.as_str(), "pgboss.job (schema version 60) is too new", "pg-boss 9 to 12.40"),
         (unnumbered.as_str(), "boss.job is too old, too new or altered", "pg-boss 9 to 12.40"),
