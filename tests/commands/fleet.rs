@@ -96,6 +96,7 @@ async fn a_server_that_is_down_gets_one_row() {
     let json: Value = serde_json::from_str(&ran.out).unwrap();
     assert!(matches!(&rows(&ran)[..], [row] if row.ends_with(": no server at socket")), "{ran:?}");
     assert_eq!(json["rows"][0]["covers"], serde_json::json!(["a", "b", "c"]));
+    assert!(!ran.out.contains("next attempt"), "the command ends before that: {ran:?}");
     let page = run(&["metrics", "--once", "--fleet"], &config.env(), "").out;
     assert_eq!(
         page.lines().filter(|it| it.starts_with("pgwake_up{") && it.ends_with(" 0")).count(),

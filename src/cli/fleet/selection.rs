@@ -35,6 +35,7 @@ pub(in crate::cli) struct Selection {
     /// Targets whose settings can't be used.
     broken: Vec<(Member, Outage)>,
     pub fallback_s: f64,
+    pub(super) purpose: Purpose,
 }
 
 /// What it takes to open the dashboard of an origin's member.
@@ -123,7 +124,7 @@ impl Selection {
             guesses: purpose != Purpose::Monitoring,
         };
         let fallback_s = settings.worker.fallback.as_secs_f64();
-        Self { title: String::new(), setup, chosen: Vec::new(), broken: Vec::new(), fallback_s }
+        Self { title: String::new(), setup, chosen: Vec::new(), broken: Vec::new(), fallback_s, purpose }
     }
 
     fn add(&mut self, wanted: Wanted, conninfo: Conninfo, profiles: Arc<[Profile]>) {

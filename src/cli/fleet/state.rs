@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
-use super::selection::Selection;
+use super::selection::{Purpose, Selection};
 use crate::diagnosis::{Fleet, FleetView};
 use crate::model::{FleetEvent, FleetSink};
 use crate::sampler::{FleetSetup, watch_fleet};
@@ -19,10 +19,15 @@ pub(in crate::cli) struct State {
     start: Instant,
     /// The machine's total time in system sleep, as of `start`.
     asleep: Duration,
+    /// Only a screen counts down to the next attempt. A command may have ended by then.
+    shows_retries: bool,
 }
 
 impl FleetSink for State {
-    fn emit(&self, name: &str, event: FleetEvent) {
+    fn emit(&self, name: &str, mut event: FleetEvent) {
+        if let (FleetEvent::Failed(outage), false) = (&mut event, self.shows_retries) {
+            outage.retry_in = None;
+        }
         self.fleet.lock().add(name, event, self.mono());
     }
 }
@@ -30,7 +35,12 @@ impl FleetSink for State {
 impl State {
     pub(in crate::cli) fn new(selection: &Selection) -> Self {
         let fleet = Fleet::new(selection.title.clone(), selection.setup.thresholds, selection.fallback_s);
-        let state = Self { fleet: Mutex::new(fleet), start: Instant::now(), asleep: time_asleep() };
+        let state = Self {
+            fleet: Mutex::new(fleet),
+            start: Instant::now(),
+            asleep: time_asleep(),
+            shows_retries: selection.purpose == Purpose::Screen,
+        };
         selection.announce(&state);
         state
     }
