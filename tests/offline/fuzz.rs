@@ -344,7 +344,7 @@ proptest! {
         let behind = [b"{\"pgwake_recording\":1}\n", bytes.as_slice()].concat();
         let read = recording::read(behind.as_slice()).unwrap();
         prop_assert_eq!(read.events.len(), 0);
-        prop_assert_eq!(read.broken.is_none(), bytes.iter().all(|b| *b == b'\n'));
+        prop_assert_eq!(read.broken.is_none(), bytes.trim_ascii().is_empty());
     }
 }
 
