@@ -73,7 +73,7 @@ async fn check_queues(
         Ok(sampler) => sampler,
         Err(failure) => return Err(first_contact::explain(connect, failure).await),
     };
-    print_warnings(&sampler.untrusted());
+    print_warnings(&[sampler.untrusted(), sampler.skipped()].concat());
     *unlisted = sampler.server().unlisted;
     let mut watched = Watched::new(connect, &setup, sampler).await?;
     let rest = async {

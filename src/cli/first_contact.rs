@@ -57,8 +57,9 @@ fn left_out(found: &Candidates) -> Vec<String> {
     unread.chain(cut).collect()
 }
 
-/// Names the other tables that look like queues, beside the `open` ones that `status` has printed.
-pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Queue]) {
+/// Names the other tables that look like queues, beside the `open` ones that `status` has printed, and the
+/// `skipped` ones that it has warned about.
+pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Queue], skipped: &[Profile]) {
     let options = settings::same_database(connect, &setup.conninfo, &setup.conninfo.dbname);
     if let Some(guessed) = open.iter().find(|queue| queue.profile().is_guessed()) {
         let table = quote_shell(&guessed.profile().typed_table());
@@ -69,12 +70,7 @@ pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Que
     }
     let Ok(session) = self::connect(&setup.conninfo).await else { return };
     let Ok(found) = find_tables(&session, open, &setup.profiles).await else { return };
-    let of_frameworks = queue::list_newly_known(&session, &setup.profiles, open).await.unwrap_or_default();
-    for profile in of_frameworks.iter().take(NAMED) {
-        let (table, name) = (profile.typed_table(), profile.name.split(':').next().unwrap_or_default());
-        print_err(format_args!("pgwake: {table} is a queue, too: pgwake status{options} --profile {name}"));
-    }
-    let is_other = |draft: &&Draft| of_frameworks.iter().all(|profile| !draft.is_table_of(profile));
+    let is_other = |draft: &&Draft| skipped.iter().all(|profile| !draft.is_table_of(profile));
     for table in found.sure().filter(is_other).take(NAMED).map(Draft::table) {
         let command = format!("pgwake status{options} --table {}", quote_shell(&table));
         print_err(format_args!("pgwake: {table} looks like a queue, too: {command}"));

@@ -80,7 +80,8 @@ pub(super) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
         };
         let is_read = print_to_reader(&format!("{}\n", text.trim_end()))?;
         if is_read && std::mem::take(&mut mentions_others) {
-            Box::pin(first_contact::mention_others(connect, &setup, watched.sampler.queues())).await;
+            let (open, skipped) = (watched.sampler.queues(), watched.sampler.skipped_tables());
+            Box::pin(first_contact::mention_others(connect, &setup, open, &skipped)).await;
         }
         if !is_read || !args.watch {
             return Ok(());

@@ -8,12 +8,13 @@ use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 use tokio::try_join;
 
-use super::{Connect, Failure, connect_sampler, settings};
+use super::{Connect, Failure, connect_sampler, print_warnings, settings};
 use crate::diagnosis::{Level, Tracker};
 use crate::model::{Event, Sample};
 use crate::postgres::{Error, ListenConfig, ListenState, Listener};
-use crate::queue;
+use crate::queue::{self, Queue};
 use crate::sampler::{Sampler, Setup, SlowSampler};
+use crate::text::clean;
 
 /// Interval between the first three samples. It takes two intervals to detect that jobs arrive without wake-ups.
 const BETWEEN_SAMPLES: Duration = Duration::from_millis(750);
@@ -83,7 +84,24 @@ impl Watched {
             tracker: Tracker::new(setup.thresholds, fallback_s),
         };
         watched.sample().await?;
+        print_warnings(watched.doubt_about_name().as_slice());
         Ok(watched)
+    }
+
+    /// A library's own queue exists only in the rows of its jobs, so a misspelt name looks like an empty queue.
+    fn doubt_about_name(&self) -> Option<String> {
+        let filter_of = |queue: &'_ Queue| {
+            let name = queue.profile().only_queue.clone()?;
+            let has_own_table = queue.name().ends_with(&format!(":{name}"));
+            (!has_own_table).then_some(name)
+        };
+        let name = self.sampler.queues().iter().find_map(filter_of)?;
+        let has_no_jobs = |Sample { counts, .. }: &Sample| {
+            let all = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
+            all.into_iter().chain(&counts.blocked).all(|count| count.current().is_none_or(|n| *n == 0))
+        };
+        let doubt = || format!("found no unfinished job in the queue {}; check the name", clean(&name));
+        self.samples.iter().all(has_no_jobs).then(doubt)
     }
 
     /// Takes two more samples, or only one if the other might not be done by `deadline`.

@@ -64,15 +64,15 @@ pub(crate) async fn list_queues(session: &Session, profiles: &[Profile]) -> Resu
 }
 
 /// The profiles of the newly known tables that a search has left out beside the `open` queues.
-pub(crate) async fn list_newly_known(
-    session: &Session,
-    profiles: &[Profile],
-    open: &[Queue],
-) -> Result<Vec<Profile>, Error> {
-    let found = Listing::read(session, profiles, &[]).await?.library_tables(profiles);
+pub(crate) fn skipped_tables(listing: &Listing, profiles: &[Profile], open: &[Queue]) -> Vec<Profile> {
+    let profiles = &or_builtin(profiles);
+    if !is_search(profiles) || chosen_queue(profiles).is_some() {
+        return Vec::new();
+    }
     let is_open =
         |profile: &Profile| open.iter().any(|queue| queue.profile().relation() == profile.relation());
-    Ok(found.into_iter().map(|table| table.profile).filter(|p| p.is_newly_known && !is_open(p)).collect())
+    let found = listing.library_tables(profiles).into_iter().map(|table| table.profile);
+    found.filter(|profile| profile.is_newly_known && !is_open(profile)).collect()
 }
 
 fn or_builtin(profiles: &[Profile]) -> Cow<'_, [Profile]> {

@@ -243,13 +243,17 @@ fn give_names(found: &mut [LibraryTable], profiles: &[Profile]) {
     }
 }
 
-/// Applies `--queue`. It names a table as pgwake shows it, such as `river:shop`, or else one of a library's own queues.
+/// Applies `--queue`. It names tables as pgwake shows them, such as `river` or `river:shop`, or else one of a library's
+/// own queues. After `--profile river`, the name `river` can only mean the latter.
 fn keep_chosen(found: &mut Vec<LibraryTable>, profiles: &[Profile]) {
     let Some(chosen) = chosen_queue(profiles) else { return };
     let is_named = |LibraryTable { kind, profile }: &LibraryTable| {
         let general = &profiles[*kind];
-        let suffix = chosen_suffix(general);
-        suffix.is_some_and(|suffix| profile.name == chosen || general.distinct_name(profile) == suffix)
+        let Some(suffix) = chosen_suffix(general) else {
+            return is_search(profiles) && general.usual_name() == chosen;
+        };
+        let is_schema = !general.has_table_per_queue() && profile.schema == suffix;
+        profile.name == chosen || general.distinct_name(profile) == suffix || is_schema
     };
     if found.iter().any(is_named) {
         found.retain(is_named);

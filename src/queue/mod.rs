@@ -63,7 +63,7 @@ pub use claim::Job;
 pub use claim::{Claim, ClaimRequest, JobFilter, Mark, NextDue, compare_ids};
 #[doc(hidden)]
 pub use detect::open_all;
-pub(crate) use detect::{Found, find_queues, list_newly_known, list_queues, open_named};
+pub(crate) use detect::{Found, find_queues, list_queues, open_named, skipped_tables};
 #[doc(hidden)]
 pub use enqueue::NewJob;
 #[doc(hidden)]

@@ -25,6 +25,7 @@ use crate::model::{
     Trouble, WorkerRow, describe_unlisted,
 };
 use crate::postgres::{Backoff, Error, sqlstate};
+use crate::queue::profile::Profile;
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
@@ -94,7 +95,7 @@ impl Sampler {
 
     /// Warnings about queues that aren't read, and about unsupported releases of libraries.
     pub fn left_out(&self) -> Vec<String> {
-        let mut lines = self.untrusted();
+        let mut lines = [self.untrusted(), self.skipped()].concat();
         lines.extend(describe_unlisted(self.open.known.server.unlisted));
         lines.extend_from_slice(&self.open.known.release_warnings);
         lines
@@ -103,6 +104,22 @@ impl Sampler {
     /// Warnings about queues that aren't read because of their owner.
     pub(crate) fn untrusted(&self) -> Vec<String> {
         self.open.session.left_out()
+    }
+
+    /// The libraries' tables that are read only if somebody names them.
+    pub(crate) fn skipped_tables(&self) -> Vec<Profile> {
+        self.open.skipped_tables()
+    }
+
+    /// A warning for each of the first few [`Sampler::skipped_tables`].
+    pub(crate) fn skipped(&self) -> Vec<String> {
+        const NAMED: usize = 5;
+        let describe = |profile: &Profile| {
+            let table = profile.typed_table();
+            let name = profile.name.split(':').next().unwrap_or_default();
+            format!("{table} is a queue, too, but isn't read without --profile {name}")
+        };
+        self.skipped_tables().iter().take(NAMED).map(describe).collect()
     }
 
     pub fn queues(&self) -> &[Queue] {

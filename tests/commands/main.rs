@@ -12,6 +12,7 @@ mod program;
 mod support;
 
 mod cancelled;
+mod choosing_queues;
 mod cli;
 mod copied_schemas;
 mod creation_time;

@@ -18,7 +18,7 @@ use crate::queue::profile::Profile;
 use crate::sampler::{FleetSetup, Origin};
 use crate::text::{clean, did_you_mean};
 
-/// Who looks decides which tables count as queues, as it does for one database.
+/// Who looks decides whether guessed tables count as queues, as it does for one database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cli) enum Purpose {
     Screen,
@@ -73,7 +73,7 @@ impl Selection {
         selection.title = if pattern == "*" { String::new() } else { clean(pattern) };
         if args.each_database {
             let target = settings::find_target(connect, text.as_deref())?;
-            let profiles = profiles(connect, target.as_ref(), purpose)?;
+            let profiles = profiles(connect, target.as_ref())?;
             let conninfo = resolve_conninfo(connect, text.clone(), None)?;
             let name = target.as_ref().map_or_else(|| conninfo.server(), |target| target.name.clone());
             selection.title = format!("{name} {}", selection.title).trim_end().to_owned();
@@ -82,12 +82,12 @@ impl Selection {
             return Ok(selection);
         }
         ensure_no_place(connect, text.as_deref())?;
-        let mut known = HashMap::from([(Vec::new(), profiles(connect, None, purpose)?)]);
+        let mut known = HashMap::from([(Vec::new(), profiles(connect, None)?)]);
         for wanted in matching_targets(&found, pattern)? {
             let Some(target) = wanted.target.clone() else { continue };
             let resolved = resolve_quietly(connect, Some(&target), None, None).and_then(|conninfo| {
                 if !known.contains_key(&target.profiles) {
-                    known.insert(target.profiles.clone(), profiles(connect, Some(&target), purpose)?);
+                    known.insert(target.profiles.clone(), profiles(connect, Some(&target))?);
                 }
                 Ok((conninfo, known[&target.profiles].clone()))
             });
@@ -157,15 +157,10 @@ impl Selection {
     }
 }
 
-fn profiles(
-    connect: &Connect,
-    target: Option<&Target>,
-    purpose: Purpose,
-) -> Result<Arc<[Profile]>, Failure> {
+/// No script from before a library was known can watch a fleet, so every library counts.
+fn profiles(connect: &Connect, target: Option<&Target>) -> Result<Arc<[Profile]>, Failure> {
     let mut profiles = profiles_of_target(connect, target)?;
-    if purpose == Purpose::Screen {
-        profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
-    }
+    profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
     Ok(profiles.into())
 }
 
