@@ -25,10 +25,18 @@ pub fn all() {
     let rows = (0..500).map(|i| fixtures::worker_row(&format!("worker-{i}"), END, 1)).collect();
     s.workers = Reading::exact(rows, s.taken_at);
     s.sessions = Reading::exact(fixtures::sessions(), s.taken_at);
-    fixtures::send(&mut app, END as f64, Event::Sample(Box::new(s)));
+    fixtures::send(&mut app, END as f64, Event::Sample(Box::new(s.clone())));
     fixtures::send(&mut app, END as f64, Event::Backlog(Box::new(fixtures::some_backlog(END))));
     update(&mut app, Msg::Resize(200, 60), end());
     let theme = Theme::load("dark").unwrap();
+    let take_in = |_| {
+        let (mut app, event) = (app.clone(), Event::Sample(Box::new(s.clone())));
+        let began = Instant::now();
+        fixtures::send(&mut app, END as f64, event);
+        began.elapsed()
+    };
+    let times = ms((0..FRAMES).map(take_in).collect());
+    println!("taking in and judging a sample of 10,000 leases: median {:.3} ms", quantile(&times, 0.5));
     println!("building one frame of 200x60 over 10,000 leases and 500 workers, {FRAMES} frames each:");
     for (name, keys) in [
         ("overview", "1"),

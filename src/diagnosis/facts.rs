@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use super::memo::Memo;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
@@ -24,6 +25,9 @@ pub struct Facts<'a> {
     /// `None` if pgwake doesn't listen.
     pub heard: Option<Heard>,
     pub trend: Trend,
+    /// Earlier verdicts on this sample and backlog.
+    #[doc(hidden)]
+    pub memo: Option<&'a Memo>,
 }
 
 impl<'a> Facts<'a> {
@@ -34,7 +38,16 @@ impl<'a> Facts<'a> {
         limits: &'a Thresholds,
         fallback_s: f64,
     ) -> Self {
-        Self { sample, backlog, limits, fallback_s, age_s: 0.0, heard: None, trend: Trend::default() }
+        Self {
+            sample,
+            backlog,
+            limits,
+            fallback_s,
+            age_s: 0.0,
+            heard: None,
+            trend: Trend::default(),
+            memo: None,
+        }
     }
 
     /// Seconds without a new sample before the figures count as stale. Grows with the sampling interval.

@@ -2,6 +2,7 @@
 
 use super::culprit::Culprit;
 use super::facts::Facts;
+use super::memo::Recent;
 use crate::model::{Reading, Trouble, text_enum};
 use crate::text::counted;
 
@@ -93,9 +94,14 @@ impl PartialEq for Finding {
 
 impl Finding {
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
-        match facts.staleness() {
-            Some(why) if self.name != STALE => Judged::unknown(why),
-            _ => (self.judge)(facts),
+        let anew = || (self.judge)(facts);
+        match (facts.staleness(), facts.memo) {
+            _ if self.name == STALE => anew(),
+            (Some(why), _) => Judged::unknown(why),
+            (None, Some(memo)) => {
+                memo.verdict(self.name, Recent { heard: facts.heard, trend: facts.trend }, anew)
+            }
+            (None, None) => anew(),
         }
     }
 

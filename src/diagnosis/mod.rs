@@ -14,6 +14,7 @@ mod forecast;
 pub mod headline;
 mod limits;
 mod listeners;
+mod memo;
 mod onset;
 mod orphans;
 pub(crate) mod queue_row;
@@ -32,6 +33,7 @@ pub(crate) use findings::is_of_all_databases;
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 #[doc(hidden)]
 pub use fleet::{Fleet, FleetView};
+pub(crate) use memo::Memo;
 pub use onset::Since;
 pub use range::Range;
 pub use tracker::Tracker;

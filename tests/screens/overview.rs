@@ -142,3 +142,14 @@ fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
     let old = title(15, Reading::unknown(Trouble::TimedOut).or_last(&last));
     assert!(old.contains("≥10k · 14s old, timed out"), "{old}");
 }
+
+#[test]
+fn a_type_without_jobs_stays_in_the_list_for_ten_minutes() {
+    let mut app = connected(setup());
+    send(&mut app, END as f64, Event::Backlog(Box::new(some_backlog(END))));
+    let mut ready_after = |seconds: u64| {
+        send(&mut app, (END + seconds) as f64, Event::Backlog(Box::new(no_backlog(END + seconds))));
+        app.types().iter().find(|line| line.job_type == "search.index").map(|line| line.jobs[0])
+    };
+    assert_eq!([ready_after(5), ready_after(590), ready_after(610)], [Some(None), Some(None), None]);
+}

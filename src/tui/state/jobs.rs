@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::dialog::JobView;
-use super::lists::{List, arrange};
+use super::lists::{List, arrange, type_lines};
 use super::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected};
 use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
@@ -106,7 +106,9 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
         Event::Backlog(backlog) => {
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
-            app.world.queue_or_insert(&name).backlog = Some((Arc::new(*backlog), now.mono));
+            let queue = app.world.queue_or_insert(&name);
+            queue.seen_types.note(type_lines(&backlog), now.mono);
+            queue.backlog = Some((Arc::new(*backlog), now.mono));
             arrange(app, List::Types);
             arrange(app, List::Causes);
             arrange(app, List::Sessions);

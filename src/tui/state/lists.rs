@@ -52,6 +52,10 @@ pub(super) fn arrange(app: &mut App, list: List) {
     match list {
         List::Types => {
             let mut types = app.backlog().map(type_lines).unwrap_or_default();
+            if let Some(queue) = queue.filter(|queue| queue.backlog.is_some()) {
+                types.extend(queue.seen_types.missing_from(&types));
+            }
+            sort_types(&mut types);
             types.sort_by_key(|line| app.pause_of(&line.job_type).is_none());
             app.types = types;
             app.lists[at].arrange(app.types.iter(), all);
@@ -289,9 +293,13 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
             line.times = t.times.unwrap_or(line.times);
         }
     }
+    sort_types(&mut lines);
+    lines
+}
+
+fn sort_types(lines: &mut [TypeLine]) {
     let size = |line: &TypeLine| (line.jobs[0].unwrap_or(0) / FEW).checked_ilog2();
     lines.sort_by(|a, b| size(b).cmp(&size(a)).then_with(|| a.job_type.cmp(&b.job_type)));
-    lines
 }
 
 /// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases.

@@ -32,6 +32,7 @@ pub mod playback;
 mod queue_lines;
 mod queues;
 mod rows;
+mod seen_types;
 pub mod selection;
 pub mod sessions;
 mod setup;

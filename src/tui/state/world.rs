@@ -7,10 +7,11 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 
 use super::events::Log;
+use super::seen_types::SeenTypes;
 use super::setup::Setup;
 use super::timeline::Steps;
 use crate::diagnosis::series::Series;
-use crate::diagnosis::{Facts, QueueAlerts};
+use crate::diagnosis::{Facts, Memo, QueueAlerts};
 use crate::export::happenings::Happening;
 use crate::model::{
     Backlog, Embedded, Guide, Holder, LinkState, ListenState, Now, Offer, QueueFacts, Role, Sample, Server,
@@ -33,6 +34,8 @@ pub struct QueueState {
     pub(super) heard: u64,
     /// The dead workers that the log has already.
     pub(super) deaths: Vec<Happening>,
+    pub(super) seen_types: SeenTypes,
+    memo: Memo,
 }
 
 impl QueueState {
@@ -64,10 +67,14 @@ impl QueueState {
     /// The input for evaluating findings. `None` before the first sample.
     pub fn facts<'a>(&'a self, setup: &'a Setup, mono: Duration) -> Option<Facts<'a>> {
         let (sample, arrived) = self.sample.as_ref()?;
-        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
-        let fresh = Facts::new(sample, backlog, &setup.thresholds, setup.fallback_s);
-        let age_s = mono.saturating_sub(*arrived).as_secs_f64();
-        Some(Facts { age_s, heard: self.series.heard(mono), trend: self.series.trend(mono), ..fresh })
+        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog);
+        Some(Facts {
+            age_s: mono.saturating_sub(*arrived).as_secs_f64(),
+            heard: self.series.heard(mono),
+            trend: self.series.trend(mono),
+            memo: Some(self.memo.about(sample, backlog)),
+            ..Facts::new(sample, backlog.map(Arc::as_ref), &setup.thresholds, setup.fallback_s)
+        })
     }
 
     /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.
