@@ -4,11 +4,16 @@ use std::fmt::Write;
 
 use super::finding::Finding;
 use super::findings::FINDINGS;
+use std::sync::LazyLock;
+
 use crate::config::Keymap;
 use crate::config::keys::{Action, Binding, KEYS};
 
 fn action(name: &str) -> Option<Action> {
-    KEYS.iter().map(|b| b.action).find(|a| a.name() == name)
+    // Each frame asks for these.
+    static NAMED: LazyLock<Vec<(String, Action)>> =
+        LazyLock::new(|| KEYS.iter().map(|b| (b.action.name(), b.action)).collect());
+    NAMED.iter().find(|(known, _)| known == name).map(|(_, action)| *action)
 }
 
 impl Finding {

@@ -22,7 +22,16 @@ pub(super) fn draw_text(buf: &mut Buffer, x: u16, y: u16, cells: u16, text: &str
     let cells = usize::from(cells.min(buf.area.right() - x));
     // avoid a copy in the common case where the text fits
     let text = if width(text) > cells { Cow::Owned(fit(text, cells)) } else { Cow::Borrowed(text) };
-    buf.set_stringn(x, y, text, cells, style).0
+    if !text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic()) {
+        return buf.set_stringn(x, y, text, cells, style).0;
+    }
+    // Most text has one byte for each cell, and needn't be split into graphemes.
+    let mut end = x;
+    for symbol in text.chars().take(cells) {
+        buf[(end, y)].set_char(symbol).set_style(style);
+        end += 1;
+    }
+    end
 }
 
 /// Writes `pieces` side by side, at most `cells` wide in total. Returns the column after the last piece.
