@@ -1,11 +1,10 @@
 //! Runbooks: the Markdown file next to each finding, with the current key bindings filled in.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
 
 use super::finding::Finding;
 use super::findings::FINDINGS;
-use std::sync::LazyLock;
-
 use crate::config::Keymap;
 use crate::config::keys::{Action, Binding, KEYS};
 

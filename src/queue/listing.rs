@@ -249,10 +249,11 @@ fn keep_chosen(found: &mut Vec<LibraryTable>, profiles: &[Profile]) {
     let Some(chosen) = chosen_queue(profiles) else { return };
     let is_named = |LibraryTable { kind, profile }: &LibraryTable| {
         let general = &profiles[*kind];
+        let has_one_table = !general.has_table_per_queue();
         let Some(suffix) = chosen_suffix(general) else {
-            return is_search(profiles) && general.usual_name() == chosen;
+            return has_one_table && is_search(profiles) && general.usual_name() == chosen;
         };
-        let is_schema = !general.has_table_per_queue() && profile.schema == suffix;
+        let is_schema = has_one_table && profile.schema == suffix;
         profile.name == chosen || general.distinct_name(profile) == suffix || is_schema
     };
     if found.iter().any(is_named) {
