@@ -229,7 +229,7 @@ impl Bench {
         let all = self.queue.statements();
         let of = |name: &str| all.iter().find(|(n, _)| *n == name).unwrap().1.to_owned();
         let claim = of("claim")
-            .replace("limit $1", &format!("limit {batch}"))
+            .replace("$1", &batch.to_string())
             .replace("$2", "'bench'")
             .replace("$3", "120")
             .replace("$4", "'-infinity'")
