@@ -10,7 +10,7 @@ use tokio::try_join;
 
 use super::{Connect, Failure, connect_sampler, print_warnings, settings};
 use crate::diagnosis::{Level, Tracker};
-use crate::model::{Event, Sample};
+use crate::model::{Event, Reading, Sample, Trouble};
 use crate::postgres::{Error, ListenConfig, ListenState, Listener};
 use crate::queue::{self, Queue};
 use crate::sampler::{Sampler, Setup, SlowSampler};
@@ -96,9 +96,12 @@ impl Watched {
             (!has_own_table).then_some(name)
         };
         let name = self.sampler.queues().iter().find_map(filter_of)?;
+        let is_zero = |count: &Reading<u64>| {
+            count.current() == Some(&0) || matches!(count.trouble(), Some(Trouble::NotApplicable(_)))
+        };
         let has_no_jobs = |Sample { counts, .. }: &Sample| {
             let all = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
-            all.into_iter().chain(&counts.blocked).all(|count| count.current().is_none_or(|n| *n == 0))
+            all.into_iter().chain(&counts.blocked).all(is_zero)
         };
         let doubt = || format!("found no unfinished job in the queue {}; check the name", clean(&name));
         self.samples.iter().all(has_no_jobs).then(doubt)

@@ -119,7 +119,9 @@ impl Sampler {
             let name = profile.name.split(':').next().unwrap_or_default();
             format!("{table} is a queue, too, but isn't read without --profile {name}")
         };
-        self.skipped_tables().iter().take(NAMED).map(describe).collect()
+        let all = self.skipped_tables();
+        let rest = (all.len() > NAMED).then(|| format!("more such tables: {}", all.len() - NAMED));
+        all.iter().take(NAMED).map(describe).chain(rest).collect()
     }
 
     pub fn queues(&self) -> &[Queue] {
