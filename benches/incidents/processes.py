@@ -60,8 +60,11 @@ class Process:
 
 
 class Processes:
-    def __init__(self, server: Server, pgwake: Path) -> None:
-        self.folder: Path = server.folder / "logs"
+    #: Seconds that `finish` waits for a command.
+    time_limit = 60
+
+    def __init__(self, server: Server, pgwake: Path, logs: str = "logs") -> None:
+        self.folder: Path = server.folder / logs
         self.folder.mkdir()
         self.programs = {
             "pgwake": [str(pgwake)],
@@ -99,7 +102,7 @@ class Processes:
         """Runs a command to its end, whatever its exit code."""
         process = self.start(name, command, role)
         try:
-            process.popen.wait(60)
+            process.popen.wait(self.time_limit)
         except subprocess.TimeoutExpired:
             raise process.failure("doesn't end") from None
         return process

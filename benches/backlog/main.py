@@ -1,0 +1,62 @@
+"""The command line of both benchmarks."""
+
+import argparse
+import shutil
+import signal
+import sys
+from pathlib import Path
+
+import cost
+import drain
+from install import build_pgwake
+from processes import BrokenRun
+
+
+def program_path(text: str) -> Path:
+    found = shutil.which(text)
+    if not found:
+        raise argparse.ArgumentTypeError(f"{text} isn't a program")
+    return Path(found).absolute()
+
+
+def positive(text: str) -> int:
+    if int(text) <= 0:
+        raise argparse.ArgumentTypeError("must be above 0")
+    return int(text)
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="run.sh", description="Measures pgwake on large backlogs.")
+    commands = parser.add_subparsers(dest="benchmark", required=True)
+
+    def add_command(name: str, about: str, names: list[str], jobs: int, seconds: int) -> argparse.ArgumentParser:
+        command = commands.add_parser(name, help=about, description=about)
+        add = command.add_argument
+        add("--program", type=program_path, action="append", metavar="PATH", help="repeatable (default: a new build)")
+        add("--jobs", type=positive, default=jobs, metavar="N", help=f"rows in the largest table (default: {jobs:,})")
+        add("--only", choices=names, action="append", help="repeatable (default: all)")
+        add("--seconds", type=positive, default=seconds, metavar="S", help=f"time to measure (default: {seconds})")
+        return command
+
+    libraries = [backlog.library.name for backlog in drain.BACKLOGS]
+    add = add_command("drain", "Compare the dashboard with SQL while workers drain.", libraries, 400_000, 45).add_argument
+    add("--side-by-side", action="store_true", help="run all libraries at the same time, on one server")
+    add("--patience", type=positive, default=90, metavar="S", help="time to notice that workers stopped (default: 90)")
+    add_command("cost", "Measure what an open dashboard costs the server.", cost.NAMES, 10_000_000, 60)
+    return parser.parse_args()
+
+
+def main() -> int:
+    options = parse_options()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    options.program = options.program or [build_pgwake()]
+    try:
+        return drain.run(options) if options.benchmark == "drain" else cost.run(options)
+    except BrokenRun as error:
+        sys.exit(f"run.sh: {error}")
+    except KeyboardInterrupt:
+        return 130
+
+
+if __name__ == "__main__":
+    sys.exit(main())
