@@ -20,6 +20,23 @@ tests:
               summary: pgwake gets no new numbers, so the state of the queue is unknown.
               description: The database doesn't answer a, or the exporter isn't running.
               runbook: pgwake runbook numbers-stale
+  - name: a queue whose waiting jobs stay unknown
+    interval: 1m
+    input_series:
+      - series: pgwake_waiting_unknown{instance="a", queue="oban"}
+        values: "0 1x20"
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PgwakeBlind
+        exp_alerts: []
+      - eval_time: 17m
+        alertname: PgwakeBlind
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, queue: oban }
+            exp_annotations:
+              summary: "oban: pgwake can't tell whether jobs are late"
+              description: Run `pgwake check`. It says why, and names the index if one is missing.
+              runbook: pgwake runbook oldest-ready
   - name: an exporter that is gone
     interval: 1m
     input_series:

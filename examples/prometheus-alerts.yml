@@ -39,6 +39,15 @@ groups:
         annotations:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
+      - alert: PgwakeBlind
+        expr: pgwake_waiting_unknown == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: pgwake can't tell whether jobs are late"
+          description: Run `pgwake check`. It says why, and names the index if one is missing.
+          runbook: pgwake runbook oldest-ready
       - alert: PgwakeNotListening
         expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1
         for: 5m

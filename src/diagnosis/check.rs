@@ -122,8 +122,24 @@ pub(super) fn find_problems(
                 problems.all.truncate(known);
             }
         }
+        check_blind_spots(sample, tracker, &mut problems);
     }
     (problems, data)
+}
+
+/// Without the number and the age of the waiting jobs, the queue is unknown. Other gaps are only named.
+fn check_blind_spots(sample: &Sample, tracker: &Tracker, problems: &mut Problems) {
+    let counts = &sample.counts;
+    if let Some(spot) = tracker.facts(sample).blind_spot() {
+        problems.add_unknown(format!("{} {}", sample.queue, spot.figure), &spot.why);
+    } else if !sample.vitals.oldest_ready.is_current() && counts.ready.current() != Some(&0) {
+        problems.unseen.insert("how long jobs wait");
+    }
+    for (count, what) in [(&counts.running, "running jobs"), (&counts.failed, "failed jobs")] {
+        if count.is_skipped() {
+            problems.unseen.insert(what);
+        }
+    }
 }
 
 /// Whether a finding or figure is unknown only because this role may not see other sessions.
@@ -167,7 +183,7 @@ fn check_findings(
             Verdict::NotApplicable(why) if why == SHORT_LOOK => {
                 problems.unseen.insert("whether jobs get done in so short a look");
             }
-            Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) => {}
+            Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) | Verdict::Skipped(_) => {}
         }
     }
 }
@@ -195,6 +211,7 @@ fn check_figure(
     let (warning, critical) = (own_warning.or(warning), own_critical.or(critical));
     let reading = (figure.read)(sample);
     let name = format!("{} {}", sample.queue, figure.name);
+    let mark = reading.quality().mark();
     match (reading.current(), reading.trouble()) {
         (Some(Some(value)), _) => {
             let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value));
@@ -204,7 +221,7 @@ fn check_figure(
                     level,
                     match found {
                         Some((finding, judged)) => describe_problem(sample, finding, &judged),
-                        None => format!("{name} {}{} ({range})", short(*value), figure.unit.symbol()),
+                        None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
                     },
                 ));
             } else if reading.quality() == Quality::AtLeast
@@ -215,15 +232,16 @@ fn check_figure(
             }
         }
         // A limit that a person has set must not pass unseen.
-        (None, Some(why)) if has_own_range && sample.workers.trouble().is_some_and(is_about_reports) => {
+        (None, Some(why))
+            if has_own_range
+                && (reading.is_skipped() || sample.workers.trouble().is_some_and(is_about_reports)) =>
+        {
             problems.add_unknown(name.clone(), &why.to_string());
         }
         (None, Some(why)) if !has_own_range && lacks_sessions(sample, figure.name, &why.to_string()) => {
             problems.unseen.insert(SESSIONS);
         }
-        (None, Some(why))
-            if !matches!(why, Trouble::NotApplicable(_)) && (warning, critical) != (None, None) =>
-        {
+        (None, Some(why)) if !why.is_unasked() && (warning, critical) != (None, None) => {
             problems.add_unknown(name.clone(), &why.to_string());
         }
         _ => {}
@@ -242,10 +260,15 @@ pub fn line(level: Level, text: &str) -> String {
 }
 
 fn describe_healthy(s: &Sample) -> String {
-    let ready = s.counts.ready.current().map_or_else(|| "—".to_owned(), ToString::to_string);
-    let oldest = s.vitals.oldest_ready.current().copied().flatten();
-    let oldest = oldest.map_or_else(String::new, |o| format!(", oldest {}s", short(o)));
-    format!("{}: {ready} ready{oldest}", s.queue)
+    let (ready, oldest) = (&s.counts.ready, &s.vitals.oldest_ready);
+    let mut text = match ready.current() {
+        Some(jobs) => format!("{}: {}{jobs} ready", s.queue, ready.quality().mark()),
+        None => format!("{}: — ready", s.queue),
+    };
+    if let Some(Some(seconds)) = oldest.current() {
+        text += &format!(", oldest {}{}s", oldest.quality().mark(), short(*seconds));
+    }
+    text
 }
 
 /// Formats a number with at most three decimal places.

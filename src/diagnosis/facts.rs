@@ -9,7 +9,7 @@ use crate::model::{
     Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
     Trouble, WorkerRow, locker_name,
 };
-use crate::text::{age, count};
+use crate::text::age;
 
 /// Snapshot of one queue. It's plain data, so replaying a recording produces the same findings.
 #[derive(Clone, Copy, Debug)]
@@ -96,7 +96,7 @@ impl<'a> Facts<'a> {
         Some(c.ready.current()? + if is_paused { self.expired_leases().count() as u64 } else { expired })
     }
 
-    /// Age of the oldest ready job in seconds. 0 if none is ready, or if it's unknown.
+    /// Seconds that a ready job is known to have waited. It proves no absence: see [`Facts::blind_spot`].
     pub(super) fn oldest(&self) -> f64 {
         self.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0)
     }
@@ -105,7 +105,10 @@ impl<'a> Facts<'a> {
     pub(super) fn waiting(&self) -> String {
         let ready = quantity(&self.sample.counts.ready).unwrap_or_else(|| "—".to_owned());
         match self.oldest() {
-            oldest if oldest > 0.0 => format!("{ready} ready, the oldest for {}", age(oldest)),
+            oldest if oldest > 0.0 => {
+                let mark = self.sample.vitals.oldest_ready.quality().mark();
+                format!("{ready} ready, the oldest for {mark}{}", age(oldest))
+            }
             _ => format!("{ready} ready"),
         }
     }
@@ -194,5 +197,5 @@ pub(super) fn describe_locker(locker: &RowLocker) -> String {
 
 /// A count with its quality: `1,204`, `≥10,000`, `~400`.
 pub(super) fn quantity(reading: &Reading<u64>) -> Option<String> {
-    Some(format!("{}{}", reading.quality().mark(), count(*reading.current()?)))
+    Some(reading.quality().count(*reading.current()?))
 }

@@ -43,13 +43,15 @@ pub struct Finding {
     pub figure: Option<&'static str>,
     pub(super) judge: fn(Facts<'_>) -> Judged,
     pub(super) lasts: Lasts,
+    /// Whether it takes the number and the age of the waiting jobs to rule the finding out.
+    pub(super) needs_waiting: bool,
     /// Markdown with placeholders.
     pub runbook: &'static str,
 }
 
 /// Declares a module's finding. Expects a `judge` function in the module and the runbook `<name>.md` next to it.
 macro_rules! finding {
-    ($name:literal, $title:literal, $level:ident, $lasts:expr $(, figure: $figure:literal)?) => {
+    ($name:literal, $title:literal, $level:ident, $lasts:expr $(, figure: $figure:literal)? $(, needs_waiting: $needs:literal)?) => {
         pub(super) const FINDING: $crate::diagnosis::finding::Finding =
             $crate::diagnosis::finding::Finding {
                 name: $name,
@@ -59,6 +61,7 @@ macro_rules! finding {
                 figure: [$(Some($figure),)? None][0],
                 judge,
                 lasts: $lasts,
+                needs_waiting: [$($needs,)? false][0],
                 runbook: include_str!(concat!($name, ".md")),
             };
     };
@@ -94,7 +97,10 @@ impl PartialEq for Finding {
 
 impl Finding {
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
-        let anew = || (self.judge)(facts);
+        let anew = || {
+            let judged = (self.judge)(facts);
+            if self.needs_waiting { judged.unless_blind(facts) } else { judged }
+        };
         match (facts.staleness(), facts.memo) {
             _ if self.name == STALE => anew(),
             (Some(why), _) => Judged::unknown(why),
@@ -138,13 +144,15 @@ pub enum Verdict {
     Unknown(String),
     /// The finding doesn't apply to this queue, for the given reason.
     NotApplicable(String),
+    /// The table could tell, but pgwake didn't get a figure that the finding needs, for the given reason.
+    Skipped(String),
 }
 
 impl Verdict {
     /// Why the finding couldn't be judged.
     pub fn why_unjudged(&self) -> Option<&str> {
         match self {
-            Self::Unknown(why) | Self::NotApplicable(why) => Some(why),
+            Self::Unknown(why) | Self::NotApplicable(why) | Self::Skipped(why) => Some(why),
             _ => None,
         }
     }
@@ -193,10 +201,15 @@ impl Judged {
         Self::new(Verdict::NotApplicable(why.into()), "—")
     }
 
+    pub(super) fn skipped(why: impl Into<String>) -> Self {
+        Self::new(Verdict::Skipped(why.into()), "—")
+    }
+
     /// Verdict for a reading without a current value. An old value is never judged.
     pub(super) fn unread<T>(reading: &Reading<T>) -> Self {
         match reading.trouble() {
             Some(Trouble::NotApplicable(why)) => Self::not_applicable(why),
+            Some(Trouble::Skipped(why)) => Self::skipped(why),
             Some(why) => Self::unknown(why.to_string()),
             None => Self::unknown("not read yet"),
         }
@@ -250,6 +263,15 @@ impl Judged {
                 counted(hidden.sessions, "session"),
                 hidden.grant()
             )),
+            _ => self,
+        }
+    }
+
+    /// Withdraws a verdict that all is well, if it isn't known how many jobs wait or for how long.
+    #[must_use]
+    pub(super) fn unless_blind(self, facts: Facts<'_>) -> Self {
+        match facts.blind_spot() {
+            Some(spot) if matches!(self.verdict, Verdict::Good | Verdict::Near) => Self::skipped(spot.why),
             _ => self,
         }
     }

@@ -170,6 +170,9 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {} done", show(facts.trend.now.arrived), show(done));
+    if let Some(spot) = facts.blind_spot() {
+        return unknown(format!("{text} ready, wait time unknown: {} · {rates}", spot.why));
+    }
     if *waiting == 0 {
         let running = match facts.at_work().unwrap_or(0) {
             0 => String::new(),

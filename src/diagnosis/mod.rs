@@ -1,6 +1,7 @@
 //! Is work getting done, and if not, why? Everything that judges figures is here, and none of it does I/O.
 
 mod alerts;
+mod blind_spot;
 pub mod check;
 mod connections;
 mod culprit;
@@ -17,6 +18,7 @@ mod listeners;
 mod memo;
 mod onset;
 mod orphans;
+mod quantity;
 pub(crate) mod queue_row;
 mod range;
 pub mod runbook;

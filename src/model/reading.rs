@@ -37,6 +37,8 @@ pub enum Trouble {
     /// The value doesn't apply to this server or profile. The string says why.
     #[serde(rename = "not_here")]
     NotApplicable(String),
+    /// The table holds the value, but pgwake didn't get it: an index is missing, or the time zone is unknown.
+    Skipped(String),
     Disconnected,
     Failed {
         /// See the manual's appendix "PostgreSQL Error Codes".
@@ -48,6 +50,11 @@ pub enum Trouble {
 impl Trouble {
     /// The reason given in [`Trouble::NotApplicable`] for values that a standby can't provide.
     pub const ONLY_PRIMARY: &str = "only the primary knows";
+
+    /// Whether no statement was sent, so that the server can't have failed.
+    pub(crate) fn is_unasked(&self) -> bool {
+        matches!(self, Self::NotApplicable(_) | Self::Skipped(_))
+    }
 
     pub fn hidden_rows() -> Self {
         Self::Failed { sqlstate: None, text: "row security hides jobs from this role".to_owned() }
@@ -62,7 +69,7 @@ impl fmt::Display for Trouble {
             Self::TimedOut => f.write_str("timed out"),
             Self::Locked => f.write_str("locked"),
             Self::Missing => f.write_str("a table, column or function is missing"),
-            Self::NotApplicable(why) => f.write_str(why),
+            Self::NotApplicable(why) | Self::Skipped(why) => f.write_str(why),
             Self::Disconnected => f.write_str("disconnected"),
             Self::Failed { sqlstate: Some(code), text } => write!(f, "{code} {text}"),
             Self::Failed { sqlstate: None, text } => f.write_str(text),
@@ -96,6 +103,10 @@ impl<T> Reading<T> {
         Self { value: Some(value), quality: Quality::Estimate, at: Some(at), trouble: None }
     }
 
+    pub(crate) fn new(value: T, quality: Quality, at: DateTime<Utc>) -> Self {
+        Self { value: Some(value), quality, at: Some(at), trouble: None }
+    }
+
     pub fn unknown(trouble: Trouble) -> Self {
         Self { value: None, quality: Quality::Exact, at: None, trouble: Some(trouble) }
     }
@@ -121,6 +132,21 @@ impl<T> Reading<T> {
     /// The value, only if the latest read succeeded.
     pub fn current(&self) -> Option<&T> {
         if self.trouble.is_none() { self.value.as_ref() } else { None }
+    }
+
+    /// The current value, unless it's an estimate or a lower bound.
+    pub(crate) fn exact_value(&self) -> Option<&T> {
+        if self.quality == Quality::Exact { self.current() } else { None }
+    }
+
+    /// Whether the current value is only a lower bound.
+    pub(crate) fn is_bound(&self) -> bool {
+        self.is_current() && self.quality == Quality::AtLeast
+    }
+
+    /// Whether the table holds the value, but pgwake didn't ask for it.
+    pub(crate) fn is_skipped(&self) -> bool {
+        matches!(self.trouble, Some(Trouble::Skipped(_)))
     }
 
     pub fn is_current(&self) -> bool {

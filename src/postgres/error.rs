@@ -62,6 +62,9 @@ pub enum Error {
     /// The query doesn't apply to this queue or server, so it wasn't sent.
     #[error("{0}")]
     NotApplicable(String),
+    /// The table holds the answer, but the query would cost too much or be wrong, so it wasn't sent.
+    #[error("{0}")]
+    Skipped(String),
     /// Reading the table could run its owner's code with the rights of a powerful role, so nothing was run.
     #[error("{0}")]
     Untrusted(#[source] UntrustedOwner),
@@ -74,6 +77,14 @@ pub enum Error {
 }
 
 impl Error {
+    /// The error for a query that wasn't sent, for this reason.
+    pub(crate) fn unasked(why: &Trouble) -> Self {
+        match why {
+            Trouble::NotApplicable(why) => Self::NotApplicable(why.clone()),
+            other => Self::Skipped(other.to_string()),
+        }
+    }
+
     /// Whether the server wants a password, or another one.
     pub(crate) fn is_about_the_password(&self) -> bool {
         matches!(self, Self::Connect { needs_password: true, .. })
@@ -92,7 +103,8 @@ impl Error {
             Self::Statement(loss) => trouble_of(loss),
             Self::Deadline(_) => Trouble::TimedOut,
             Self::NotApplicable(why) => Trouble::NotApplicable(why.clone()),
-            Self::Untrusted(owner) => Trouble::NotApplicable(owner.to_string()),
+            Self::Skipped(why) => Trouble::Skipped(why.clone()),
+            Self::Untrusted(owner) => Trouble::Skipped(owner.to_string()),
             other => Trouble::Failed { sqlstate: None, text: other.to_string() },
         }
     }
@@ -113,7 +125,7 @@ impl Error {
                 // idle-in-transaction timeout.
                 Some(code) => code.starts_with("08") || code.starts_with("57P0") || code == "25P03",
             },
-            Self::Value(_) | Self::NotApplicable(_) | Self::Untrusted(_) => false,
+            Self::Value(_) | Self::NotApplicable(_) | Self::Skipped(_) | Self::Untrusted(_) => false,
             _ => true,
         }
     }

@@ -122,7 +122,7 @@ impl Queue {
 }
 
 pub(super) fn chosen<T>(choice: &Choice<T>) -> Result<Option<&T>, Error> {
-    choice.as_ref().map(Option::as_ref).map_err(|why| Error::NotApplicable(why.clone()))
+    choice.as_ref().map(Option::as_ref).map_err(Error::unasked)
 }
 
 /// A count. Null and negative numbers are 0.

@@ -24,7 +24,7 @@ pub(crate) struct ActivityPlan {
     pub(super) other_states: Choice<OtherStatesSource>,
 }
 
-pub(super) type Choice<T> = Result<Option<T>, String>;
+pub(super) type Choice<T> = Result<Option<T>, Trouble>;
 
 struct Trial<'a> {
     sql: &'a str,
@@ -52,11 +52,11 @@ impl Queue {
         let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
         let trial = overdue.map(|sql| Trial { sql, index: "mover", needs_order: false });
         Ok(ActivityPlan {
-            history: history
-                .map(Some)
-                .or(better_history.is_none().then_some(None))
-                .ok_or_else(|| better_history.clone().unwrap_or_default()),
-            better_history,
+            history: match (history, &better_history) {
+                (None, Some(why)) => Err(why.clone()),
+                (history, _) => Ok(history),
+            },
+            better_history: better_history.as_ref().map(ToString::to_string),
             held_back: self.plan_held_back(session).await?,
             overdue: self.objection(session, trial).await?.map_or(Ok(overdue.cloned()), Err),
             other_states: self.plan_other_states(session).await?,
@@ -92,7 +92,7 @@ impl Queue {
         &self,
         session: &Session,
         trial: Option<Trial<'_>>,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<Trouble>, Error> {
         let Some(Trial { sql, index, needs_order }) = trial else { return Ok(None) };
         let rows = ROWS.to_string();
         let params = [("int8", rows.as_str()), ("int8", "100")];
@@ -103,9 +103,10 @@ impl Queue {
                 return Err(e);
             }
             Err(e) if e.trouble() == Trouble::Missing => {
-                return Ok(Some("this version of the library doesn't record it".to_owned()));
+                let why = "this version of the library doesn't record it";
+                return Ok(Some(Trouble::NotApplicable(why.to_owned())));
             }
-            Err(e) => return Ok(Some(e.trouble().to_string())),
+            Err(e) => return Ok(Some(Trouble::NotApplicable(e.trouble().to_string()))),
         };
         let plan = &plan[0]["Plan"];
         let flaw = match needs_order && sorts(plan) {
@@ -114,7 +115,7 @@ impl Queue {
         };
         let todo =
             self.inner.library.index.get(index).map_or_else(String::new, |sql| format!("; add: {sql}"));
-        Ok(flaw.map(|flaw| format!("no index: {flaw}{todo}")))
+        Ok(flaw.map(|flaw| Trouble::Skipped(format!("no index: {flaw}{todo}"))))
     }
 }
 

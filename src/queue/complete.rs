@@ -4,7 +4,7 @@ use super::profile::{Clock, JOB_ID, Layout, LayoutSql, Library, NO_TIME, Profile
 use super::profile::{identity, unclear_clock};
 use super::recognize::{ServerTime, clocks_of, find_channel, name_state_column, settle_clocks};
 use super::shape::{Kind, Shape};
-use crate::model::JobState;
+use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
 use crate::text::clean;
 
@@ -103,10 +103,13 @@ async fn complete_sql(
         find_zone(session, library, shape).await?;
     }
     if library.job.run_at == NO_TIME {
-        library.unknown_times.due.get_or_insert_with(|| "the profile has no job.run_at".to_owned());
+        library
+            .unknown_times
+            .due
+            .get_or_insert(Trouble::NotApplicable("the profile has no job.run_at".to_owned()));
     }
     if library.lease.until == NO_TIME {
-        library.unknown_times.lease_end.get_or_insert_with(|| UnknownTimes::NO_LEASE_END.to_owned());
+        library.unknown_times.lease_end.get_or_insert_with(UnknownTimes::no_lease_end);
     }
     match (shape, &mut library.job) {
         (Some(shape), job) if job.id.is_empty() => (job.id, job.by_id) = identity(shape, &shape.key),

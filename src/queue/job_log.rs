@@ -26,7 +26,7 @@ impl Queue {
         if let Some(flaw) =
             flaw(plan, &sizes(session, &relations(plan)).await?, self.inner.library.scan_limit())
         {
-            return Err(Error::NotApplicable(format!("no index: {flaw}")));
+            return Err(Error::Skipped(format!("no index: {flaw}")));
         }
         let rows = session.query(sql, &[(&id, Type::TEXT), (&limit, Type::INT8)]).await?;
         let attempts = rows.iter().take(MAX_ATTEMPTS).map(read_attempt).collect::<Result<_, Error>>()?;

@@ -39,6 +39,8 @@ text_enum! {
 pub struct MissingFigures {
     /// Figures for states that the library's table doesn't record, each with the reason.
     unknown: BTreeMap<Part, String>,
+    /// Those of them that only lack a time zone.
+    unclear: BTreeSet<Part>,
     unindexed: BTreeMap<Part, String>,
     /// Whether the index check was skipped because the table was locked or EXPLAIN timed out.
     is_unchecked: bool,
@@ -46,8 +48,49 @@ pub struct MissingFigures {
 
 impl MissingFigures {
     pub(super) fn of_plain(profile: &Profile) -> Self {
-        let no_end = (!profile.has_lease()).then(|| (Part::Expired, UnknownTimes::NO_LEASE_END.to_owned()));
-        Self { unknown: no_end.into_iter().collect(), ..Self::default() }
+        let mut missing = Self::default();
+        if !profile.has_lease() {
+            missing.add_unknown(Part::Expired, &UnknownTimes::no_lease_end());
+        }
+        missing
+    }
+
+    /// The figures that the library's table doesn't record, or not in a known time zone.
+    fn of_library(library: &Library) -> Self {
+        let mut missing = Self::default();
+        let UnknownTimes { due, lease_end } = &library.unknown_times;
+        for (state, why) in &library.unknown {
+            let unclear = Trouble::Skipped(why.clone());
+            let is_unclear = due.as_ref() == Some(&unclear);
+            let why = if is_unclear { unclear } else { Trouble::NotApplicable(why.clone()) };
+            for figure in figures_of(*state) {
+                missing.add_unknown(*figure, &why);
+            }
+        }
+        for (figure, why) in [(Part::Oldest, due), (Part::Next, due), (Part::Expired, lease_end)] {
+            if let Some(why) = why {
+                missing.add_unknown(figure, why);
+            }
+        }
+        missing
+    }
+
+    /// The first reason for a figure stays.
+    fn add_unknown(&mut self, figure: Part, why: &Trouble) {
+        if self.unknown.contains_key(&figure) {
+            return;
+        }
+        self.unknown.insert(figure, why.to_string());
+        if matches!(why, Trouble::Skipped(_)) {
+            self.unclear.insert(figure);
+        }
+    }
+
+    /// Says whether the table doesn't record a figure, or pgwake doesn't get it.
+    pub(crate) fn trouble(&self, figure: Part) -> Option<Trouble> {
+        let why = self.why(figure)?.to_owned();
+        let is_unrecorded = self.unknown.contains_key(&figure) && !self.unclear.contains(&figure);
+        Some(if is_unrecorded { Trouble::NotApplicable(why) } else { Trouble::Skipped(why) })
     }
 
     /// Whether figures have become known, because the rows show their time zone by now.
@@ -107,17 +150,8 @@ pub(super) async fn find_missing(
     trials: &[(Part, String)],
     library: &Library,
 ) -> Result<MissingFigures, Error> {
-    let mut unknown = BTreeMap::new();
-    for (state, why) in &library.unknown {
-        unknown.extend(figures_of(*state).iter().map(|figure| (*figure, why.clone())));
-    }
-    let UnknownTimes { due, lease_end } = &library.unknown_times;
-    for (figure, why) in [(Part::Oldest, due), (Part::Next, due), (Part::Expired, lease_end)] {
-        if let Some(why) = why {
-            unknown.entry(figure).or_insert_with(|| why.clone());
-        }
-    }
-    let trials = trials.iter().filter(|(figure, _)| !unknown.contains_key(figure));
+    let mut missing = MissingFigures::of_library(library);
+    let trials = trials.iter().filter(|(figure, _)| !missing.has(*figure));
     let plans = try_join_all(trials.map(async |(figure, sql)| {
         let plan = session.explain(AS_MONITOR, sql, &[("int8", LIMIT)]).await?;
         Ok::<_, Error>((*figure, plan))
@@ -126,19 +160,18 @@ pub(super) async fn find_missing(
     let plans = match plans {
         // A locked table mustn't keep the queue from opening, because the lock is only reported for open queues.
         Err(e) if !e.is_session_lost() && matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
-            return Ok(MissingFigures { unknown, is_unchecked: true, ..MissingFigures::default() });
+            return Ok(MissingFigures { is_unchecked: true, ..missing });
         }
         plans => plans?,
     };
     let names: BTreeSet<_> = plans.iter().flat_map(|(_, plan)| relations(&plan[0]["Plan"])).collect();
     let sizes = sizes(session, &names).await?;
-    let mut unindexed = BTreeMap::new();
     for (figure, plan) in plans {
         if let Some(flaw) = flaw(&plan[0]["Plan"], &sizes, library.scan_limit()) {
             let todo =
                 library.index_for(figure.key()).map_or_else(String::new, |sql| format!("; add: {sql}"));
-            unindexed.insert(figure, format!("no index: {flaw}{todo}"));
+            missing.unindexed.insert(figure, format!("no index: {flaw}{todo}"));
         }
     }
-    Ok(MissingFigures { unknown, unindexed, is_unchecked: false })
+    Ok(missing)
 }

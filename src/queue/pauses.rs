@@ -137,6 +137,7 @@ impl Queue {
 
     /// Counts the ready jobs that aren't paused, up to `cap`.
     pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
+        self.ensure_shown(super::Part::Ready)?;
         let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
         let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
         let (jobs, oldest, more): (i64, Option<f64>, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);

@@ -107,7 +107,7 @@ impl Queue {
 
     /// Fails with the reason why a figure can't be shown.
     pub(super) fn ensure_shown(&self, figure: Part) -> Result<(), Error> {
-        self.inner.missing.why(figure).map_or(Ok(()), |why| Err(Error::NotApplicable(why.to_owned())))
+        self.inner.missing.trouble(figure).map_or(Ok(()), |why| Err(Error::unasked(&why)))
     }
 }
 

@@ -234,9 +234,9 @@ fn is_calm(sample: &Sample) -> bool {
 /// More statements on a table that's locked, missing or slow would only wait, too.
 fn why_not_now(sample: &Sample) -> Option<Trouble> {
     if sample.evidence.old_snapshot.current().is_some_and(Option::is_some) {
-        return Some(Trouble::NotApplicable("not read while dead rows slow down reading".to_owned()));
+        return Some(Trouble::Skipped("not read while dead rows slow down reading".to_owned()));
     }
-    sample.counts.ready.trouble().filter(|why| !matches!(why, Trouble::NotApplicable(_))).cloned()
+    sample.counts.ready.trouble().filter(|why| !why.is_unasked()).cloned()
 }
 
 /// Differences between counts take a failed job that's deleted for a finished one, and need two samples.

@@ -338,8 +338,8 @@ fn read_counts(
             Ok(Some((n, capped))) if capped || hides_rows || skips(part) => Reading::at_least(n, at),
             Ok(Some((n, _))) => Reading::exact(n, at),
             Ok(None) => {
-                let why = queue.missing_figures().why(part).unwrap_or("not counted here");
-                Reading::unknown(Trouble::NotApplicable(why.to_owned()))
+                let why = queue.missing_figures().trouble(part);
+                Reading::unknown(why.unwrap_or(Trouble::NotApplicable("not counted here".to_owned())))
             }
             Err(e) => Reading::unknown(e.trouble()),
         };
@@ -409,6 +409,7 @@ fn build_sample(
     let oldest_ready = match oldest {
         Ok(None) if hides_rows => Reading::unknown(Trouble::hidden_rows()),
         Ok(oldest) if hides_rows => Reading::at_least(oldest, now),
+        Err(Error::Skipped(_)) if counts.ready.exact_value() == Some(&0) => Reading::exact(None, now),
         answer => reading(answer, now),
     };
     let holders = list.map(|list| group_by_holder(list, rows, backends.unwrap_or(&[]), now));

@@ -72,6 +72,15 @@ pub fn count(n: u64) -> String {
     out
 }
 
+/// A count without digits that an estimate can't have: `1,204`, `360k`, `1.2M`.
+pub(crate) fn rough_count(n: u64) -> String {
+    match n {
+        ..10_000 => count(n),
+        10_000..999_500 => format!("{}k", (n + 500) / 1_000),
+        _ => count(n.max(1_000_000)),
+    }
+}
+
 /// `0/s`, `0.3/s`, `412/s`, `12.3k/s`.
 pub fn rate(per_second: f64) -> String {
     let r = per_second.max(0.0);

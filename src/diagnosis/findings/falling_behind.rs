@@ -4,7 +4,7 @@ use super::{Facts, Judged, Lasts, finding};
 use crate::model::Attempts;
 use crate::text::rate;
 
-finding!("falling-behind", "falling behind", Warn, Lasts::Fact);
+finding!("falling-behind", "falling behind", Warn, Lasts::Fact, needs_waiting: true);
 
 /// The backlog must grow by this share of the jobs that end, and by [`JOBS`] within the span of a rate.
 const SHARE: f64 = 0.1;

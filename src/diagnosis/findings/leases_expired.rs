@@ -10,6 +10,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let reading = &s.counts.expired;
     let Some(expired) = reading.current() else { return Judged::unread(reading) };
+    if *expired > 0 && !s.leases.is_current() {
+        return Judged::unread(&s.leases);
+    }
     let figure = counted(*expired, "lease");
     let first = facts.expired_leases().filter_map(|l| l.expires).min();
     let overdue = first.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());

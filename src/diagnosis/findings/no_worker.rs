@@ -4,7 +4,7 @@ use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{LibraryWorker, Trouble};
 use crate::text::{age, ago, count, counted};
 
-finding!("no-worker", "no worker alive", Critical, Lasts::Fact);
+finding!("no-worker", "no worker alive", Critical, Lasts::Fact, needs_waiting: true);
 
 /// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
 const RECENT: f64 = 20.0;

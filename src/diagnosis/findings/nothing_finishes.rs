@@ -6,7 +6,7 @@ use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::Lease;
 use crate::text::{age, counted};
 
-finding!("nothing-finishes", "running, but nothing finishes", Warn, Lasts::Fact);
+finding!("nothing-finishes", "running, but nothing finishes", Warn, Lasts::Fact, needs_waiting: true);
 
 /// Seconds without a job starting or finishing that count as a stall: twice what the running types usually take.
 fn patience(facts: Facts<'_>, leases: &[Lease]) -> f64 {

@@ -4,7 +4,7 @@ use super::{Facts, Judged, Lasts, finding};
 use crate::model::BudgetState;
 use crate::text::age;
 
-finding!("nothing-starts", "no job starts", Warn, Lasts::ConfirmedFact);
+finding!("nothing-starts", "no job starts", Warn, Lasts::ConfirmedFact, needs_waiting: true);
 
 /// Why the finding can't be judged where finished jobs leave no trace.
 pub(in crate::diagnosis) const SHORT_LOOK: &str = "a short look can't tell";

@@ -3,7 +3,7 @@
 use super::{Facts, Judged, Lasts, finding};
 use crate::text::{age, rate};
 
-finding!("oldest-ready", "oldest ready job is late", Warn, Lasts::Value, figure: "oldest_ready_job_age");
+finding!("oldest-ready", "oldest ready job is late", Warn, Lasts::Value, figure: "oldest_ready_job_age", needs_waiting: true);
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;

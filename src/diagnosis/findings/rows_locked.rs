@@ -10,7 +10,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.locked_rows;
     let Some(rows) = reading.current() else {
         return match reading.trouble() {
-            Some(Trouble::NotApplicable(why)) if why == LockedRows::NOT_ASKED => Judged::good("none"),
+            Some(Trouble::NotApplicable(why)) if why == LockedRows::NOT_ASKED => {
+                Judged::good("none").unless_blind(facts)
+            }
             _ => Judged::unread(reading),
         };
     };

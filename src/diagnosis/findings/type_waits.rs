@@ -4,7 +4,7 @@ use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::TypeCount;
 use crate::text::{age, count, counted};
 
-finding!("type-waits", "one type of job waits", Warn, Lasts::Fact);
+finding!("type-waits", "one type of job waits", Warn, Lasts::Fact, needs_waiting: true);
 
 /// A job type counts as skipped if it has waited this many times as long as any type that gets done.
 const SKIPPED: f64 = 10.0;

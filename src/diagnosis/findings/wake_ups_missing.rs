@@ -4,7 +4,7 @@ use super::{Facts, Judged, Lasts, finding};
 use crate::model::{BudgetState, WorkerRow};
 use crate::text::{age, percent};
 
-finding!("wake-ups-missing", "wake-ups don't arrive", Warn, Lasts::Fact);
+finding!("wake-ups-missing", "wake-ups don't arrive", Warn, Lasts::Fact, needs_waiting: true);
 
 /// When wake-ups work, an idle worker claims a job within this many seconds.
 const NOT_WOKEN: f64 = 2.0;

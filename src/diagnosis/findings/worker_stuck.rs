@@ -3,7 +3,7 @@
 use super::{Culprit, Facts, Judged, Lasts, finding};
 use crate::model::{BudgetState, WorkerRow};
 
-finding!("worker-stuck", "a worker claims nothing", Warn, Lasts::Fact);
+finding!("worker-stuck", "a worker claims nothing", Warn, Lasts::Fact, needs_waiting: true);
 
 /// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.
 const REPORT: f64 = 10.0;

@@ -3,7 +3,7 @@
 use super::{Facts, Judged, Lasts, finding};
 use crate::model::BudgetState;
 
-finding!("workers-throttled", "throttled by budget", Warn, Lasts::Fact);
+finding!("workers-throttled", "throttled by budget", Warn, Lasts::Fact, needs_waiting: true);
 
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(workers) = facts.workers() else { return Judged::unread(&facts.sample.workers) };

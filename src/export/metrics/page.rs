@@ -100,11 +100,11 @@ impl Page {
         self.put(name, labels, f64::from(on));
     }
 
-    /// Adds a count, and whether it stopped at its limit.
+    /// Adds a count, and whether it may be too low.
     fn put_count(&mut self, name: &str, capped: &str, labels: &[&str], reading: &Reading<u64>) {
         if let Some(n) = reading.current() {
             self.put(name, labels, *n as f64);
-            self.put_flag(capped, labels, reading.quality() == Quality::AtLeast);
+            self.put_flag(capped, labels, reading.quality() != Quality::Exact);
         }
     }
 
@@ -224,6 +224,7 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
 /// Adds a queue's alerts. Server-wide alerts are added only once (`is_first`), with an empty queue label.
 fn add_alerts(page: &mut Page, x: &Exporter, s: &Sample, is_first: bool) {
     let facts = x.tracker.facts(s);
+    page.put_flag("pgwake_waiting_unknown", &[&s.queue], facts.blind_spot().is_some());
     for (alert, state) in x.tracker.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);
         if is_of_server && !is_first {

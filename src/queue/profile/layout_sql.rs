@@ -6,7 +6,7 @@ use super::JOB_ID;
 use super::creation::records_creation;
 use super::layout::{Clock, Layout, Role, STATES};
 use super::library::{JobSql, LeaseSql, Library, NO_TIME, RowSource, UnknownTimes};
-use crate::model::JobState;
+use crate::model::{JobState, Trouble};
 use crate::queue::shape::{Column, Kind, Shape};
 use crate::queue::vocabulary::usual_words;
 use crate::text::{clean, quote_ident, quote_literal};
@@ -269,7 +269,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// A column's time in [`LayoutSql::zone`].
-    fn time_of(self, column: &Column) -> Result<String, String> {
+    fn time_of(self, column: &Column) -> Result<String, Trouble> {
         let sql = column.sql();
         let instant = match self.clock(column) {
             Clock::Zone(zone) if Some(zone.as_str()) == self.zone() => return Ok(sql),
@@ -278,7 +278,7 @@ impl<'a> LayoutSql<'a> {
             Clock::Zone(zone) => format!("({sql} at time zone {})", quote_literal(zone)),
             // Applications write the largest number for "never", which is beyond the server's last time.
             Clock::Epoch(units) => format!("to_timestamp(nullif(least({sql} / {units}.0, 1e11), 0))"),
-            Clock::Unknown => return Err(unclear_clock(column)),
+            Clock::Unknown => return Err(Trouble::Skipped(unclear_clock(column))),
         };
         Ok(match self.zone() {
             Some(zone) => format!("({instant} at time zone {})", quote_literal(zone)),
@@ -291,7 +291,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// When a job became due, or why that's unknown.
-    fn due(self) -> Result<String, String> {
+    fn due(self) -> Result<String, Trouble> {
         let columns = self.layout.all(Role::RunAt).iter().filter_map(|name| self.shape.column(name));
         let columns: Vec<&Column> = columns.collect();
         let times = columns.iter().map(|column| self.time_of(column)).collect::<Result<Vec<_>, _>>()?;
@@ -309,12 +309,14 @@ impl<'a> LayoutSql<'a> {
             (Some(latest), Some(instead)) => Ok(format!("coalesce({latest}, {})", self.time_of(instead)?)),
             (Some(latest), None) if columns.iter().any(|column| column.not_null) => Ok(latest),
             (None, Some(instead)) => self.time_of(instead),
-            (_, None) => Err("the table doesn't say since when each job waits".to_owned()),
+            (_, None) => {
+                Err(Trouble::NotApplicable("the table doesn't say since when each job waits".to_owned()))
+            }
         }
     }
 
-    pub(in crate::queue) fn lease_end(self) -> Result<String, String> {
-        self.time_of(self.column(Role::LockedUntil).ok_or(UnknownTimes::NO_LEASE_END)?)
+    pub(in crate::queue) fn lease_end(self) -> Result<String, Trouble> {
+        self.time_of(self.column(Role::LockedUntil).ok_or_else(UnknownTimes::no_lease_end)?)
     }
 
     fn job(self) -> JobSql {

@@ -13,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::ActionSql;
 use super::sections::{BlockedSql, HistorySql, JobLogSql, SessionsSql, WorkersSql};
-use crate::model::{Fencing, JobState, Rescue};
+use crate::model::{Fencing, JobState, Rescue, Trouble};
 use crate::text::{clean, quote_literal};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -270,12 +270,14 @@ fn application() -> String {
 /// Why times aren't known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::queue) struct UnknownTimes {
-    pub due: Option<String>,
-    pub lease_end: Option<String>,
+    pub due: Option<Trouble>,
+    pub lease_end: Option<Trouble>,
 }
 
 impl UnknownTimes {
-    pub(in crate::queue) const NO_LEASE_END: &str = "the table doesn't say when a lease ends";
+    pub(in crate::queue) fn no_lease_end() -> Trouble {
+        Trouble::NotApplicable("the table doesn't say when a lease ends".to_owned())
+    }
 }
 
 /// SQL for queues that a person has paused. In a profile without `job.queue`, the kind is the queue.
@@ -322,7 +324,8 @@ impl Library {
         let by_time =
             self.states.iter().filter(|(_, rows)| rows.iter().any(|row| row.condition.contains("now()")));
         self.unknown.extend(by_time.map(|(state, _)| (*state, why.to_owned())));
-        self.unknown_times = UnknownTimes { due: Some(why.to_owned()), lease_end: Some(why.to_owned()) };
+        let trouble = Trouble::Skipped(why.to_owned());
+        self.unknown_times = UnknownTimes { due: Some(trouble.clone()), lease_end: Some(trouble) };
         let job = &mut self.job;
         (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);

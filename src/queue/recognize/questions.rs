@@ -58,7 +58,7 @@ impl Draft {
         let holder = self.layout().column(Role::LockedBy).map(|name| format!("held by {name}"));
         let end = match self.layout().column(Role::LockedUntil) {
             Some(name) => format!("ends at {name}"),
-            None => sql.lease_end().err().unwrap_or_default(),
+            None => sql.lease_end().err().map(|why| why.to_string()).unwrap_or_default(),
         };
         lines.push(line(
             "lease",

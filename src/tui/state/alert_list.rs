@@ -35,7 +35,7 @@ impl AlertList {
             (Some(*at) != headline, !phases[*at].is_firing(), std::cmp::Reverse(FINDINGS[*at].level))
         });
         others.sort_by_key(|at| match verdict(*at) {
-            None | Some(Verdict::Unknown(_)) => 0,
+            None | Some(Verdict::Unknown(_) | Verdict::Skipped(_)) => 0,
             Some(Verdict::NotApplicable(_)) => 2,
             Some(_) => 1,
         });

@@ -70,7 +70,7 @@ fn fold_line(ui: Ui<'_>, list: &AlertList, chosen: bool) -> Vec<Piece> {
     let (mut fine, mut unknown, mut foreign) = (0, 0, 0);
     for at in &list.others {
         match list.judged.get(*at).map(|judged| &judged.verdict) {
-            None | Some(Verdict::Unknown(_)) => unknown += 1,
+            None | Some(Verdict::Unknown(_) | Verdict::Skipped(_)) => unknown += 1,
             Some(Verdict::NotApplicable(_)) => foreign += 1,
             Some(_) => fine += 1,
         }
@@ -193,7 +193,7 @@ fn state_row(ui: Ui<'_>, alert: &Finding, judged: Option<&Judged>) -> Vec<Piece>
     let phase = known.map_or(Phase::Ok, |(_, state)| state.phase);
     let (text, role) = match (phase, judged.map(|j| (&j.verdict, &j.figure))) {
         (_, None) => ("not read yet".to_owned(), Role::Unknown),
-        (phase, Some((Verdict::Unknown(why) | Verdict::NotApplicable(why), _))) => {
+        (phase, Some((Verdict::Unknown(why) | Verdict::NotApplicable(why) | Verdict::Skipped(why), _))) => {
             let word = if phase == Phase::Ok { "unknown" } else { phase.word() };
             (format!("{word}, can't be checked: {why}"), Role::Unknown)
         }
