@@ -37,6 +37,8 @@ pub struct CheckArgs {
 
 /// Share of the time after the first sample that further samples may use. The rest is for judging them.
 const SHARE_FOR_RATES: f64 = 0.95;
+/// Share of the time for reading a table by its pages.
+const SHARE_FOR_PAGES: f64 = 0.25;
 
 pub(super) async fn run(connect: &Connect, args: CheckArgs) -> Outcome {
     let mut unlisted = 0;
@@ -69,6 +71,7 @@ async fn check_queues(
     let deadline = Instant::now().checked_add(args.timeout);
     let mut setup = sampler_setup(connect, args.conninfo.clone())?;
     raise_cap(&mut setup.sampling, args);
+    setup.sampling.longest_sweep = Some(args.timeout.mul_f64(SHARE_FOR_PAGES));
     let sampler = match open_sampler(&setup).await {
         Ok(sampler) => sampler,
         Err(failure) => return Err(first_contact::explain(connect, failure).await),
@@ -95,6 +98,7 @@ async fn check_fleet(connect: &Connect, args: &CheckArgs) -> Result<(Level, Stri
     let began = Instant::now();
     let mut selection = Selection::find(connect, args.conninfo.clone(), &args.fleet, Purpose::Monitoring)?;
     raise_cap(&mut selection.setup.sampling, args);
+    selection.setup.sampling.longest_sweep = Some(args.timeout.mul_f64(SHARE_FOR_PAGES));
     let state = State::new(&selection);
     let left = args.timeout.saturating_sub(began.elapsed()).mul_f64(SHARE_FOR_RATES);
     state.watch_while(&selection.setup, state.settled(left)).await;

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::settings::same_queue;
 use super::{Connect, Failure, Outcome, first_contact, print, sampler_setup};
 use crate::diagnosis::why_job_waits::describe_cause;
-use crate::model::{Backlog, Cause};
+use crate::model::{Backlog, Cause, Causes};
 use crate::sampler::SlowSampler;
 use crate::text::{count, counted, quote_shell};
 
@@ -36,8 +36,9 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
             .map(|b| {
                 let (read, why) = (b.causes.value(), b.causes.trouble().map(ToString::to_string));
                 let (seen, more) = read.map_or((None, None), |c| (Some(c.seen), Some(c.more)));
-                let causes = read.map(|c| c.causes.iter().map(as_json).collect::<Vec<_>>());
-                json!({ "queue": b.queue, "read": seen, "is_sample": more, "causes": causes, "reason": why,
+                let total = read.and_then(|c| if c.more { c.total.current().copied() } else { Some(c.seen) });
+                let causes = read.map(|c| c.causes.iter().map(|cause| as_json(c, cause)).collect::<Vec<_>>());
+                json!({ "queue": b.queue, "read": seen, "is_sample": more, "failed": total, "causes": causes, "reason": why,
                         "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
             })
             .collect();
@@ -48,8 +49,9 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
         .try_for_each(|backlog| print(&as_text(backlog, &same_queue(connect, &settings, &backlog.queue))))
 }
 
-fn as_json(cause: &Cause) -> serde_json::Value {
-    let mut json = json!(cause);
+fn as_json(all: &Causes, cause: &Cause) -> serde_json::Value {
+    let mut json = json!(Cause { is_estimate: false, ..cause.clone() });
+    json["quality"] = json!(all.quality_of(cause));
     json["example"] = json!(cause.example);
     json
 }
@@ -69,7 +71,9 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
     if found.causes.is_empty() {
         return format!("{queue}: no job has failed{cancelled}\n");
     }
-    let of = if found.more {
+    let of = if let Some(jobs) = found.total.current().filter(|_| found.more) {
+        format!("{}, their causes by a sample", found.total.quality().counted(*jobs, "failed job"))
+    } else if found.more {
         format!("the newest {} failed jobs only", count(found.seen))
     } else {
         counted(found.seen, "failed job")
@@ -79,7 +83,8 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
         let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
         let about = describe_cause(cause, backlog.taken_at, clock);
         let name = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
-        text += &format!("  {name}: {}, {about}\n", counted(cause.all_jobs(), "job"));
+        text +=
+            &format!("  {name}: {}, {about}\n", found.quality_of(cause).counted(cause.all_jobs(), "job"));
     }
     if let Some(id) =
         found.causes.iter().find_map(|cause| cause.example.as_ref().and(cause.example_id.as_ref()))

@@ -43,6 +43,12 @@ pub(super) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
 fn describe_cut(sample: &Sample, limit: u64) -> Option<String> {
     let listed = sample.leases.current()?.len() as u64;
     let running = &sample.counts.running;
+    if sample.leases.is_bound() && listed < limit {
+        return Some(format!(
+            "{}: more jobs may be running; pgwake doctor names the index that finds all",
+            sample.queue
+        ));
+    }
     let has_more = running.quality() != Quality::Exact || running.current() != Some(&listed);
     (listed >= limit && has_more).then(|| {
         let (queue, limit) = (&sample.queue, count(limit));

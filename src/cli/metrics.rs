@@ -238,8 +238,8 @@ fn exposure_warning(ip: IpAddr) -> Option<String> {
 }
 
 async fn print_once(setup: Setup, endpoint: &Endpoint) -> Outcome {
-    let mut slow = SlowSampler::new(setup.clone());
-    let mut sampler = super::connect_sampler(setup).await?;
+    let mut sampler = super::connect_sampler(setup.clone()).await?;
+    let mut slow = SlowSampler::new(setup).beside(sampler.surveys());
     endpoint.emit(Event::Link(Link::Up(Box::new(sampler.server().clone()))));
     for sample in sampler.sample().await? {
         endpoint.emit(Event::Sample(Box::new(sample)));
@@ -283,7 +283,7 @@ async fn sample_and_listen(
         }
     };
     let (_asks, asked) = mpsc::channel(1);
-    let slow = SlowSampler::new(setup).run(sink.clone(), asked, stop.clone());
+    let slow = SlowSampler::new(setup).beside(sampler.surveys()).run(sink.clone(), asked, stop.clone());
     // The sender is gone, so the interval never changes.
     let intervals = watch::channel(Duration::ZERO).1;
     tokio::join!(sampler.run(sink, intervals, stop), slow);

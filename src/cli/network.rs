@@ -146,7 +146,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let (watching, is_watching) = watch::channel(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
     let (reads, to_read) = mpsc::channel(16);
-    let slow = SlowSampler::for_dashboard(setup, attention.clone());
+    let slow = SlowSampler::for_dashboard(setup, attention.clone()).beside(sampler.surveys());
     let slow = slow.run(sink.clone(), to_read, leave.clone());
     let runner = IntentRunner {
         operator,

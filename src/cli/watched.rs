@@ -48,10 +48,16 @@ impl Watched {
     /// Reads all figures. Also returns the sampler that reads the expensive ones.
     pub(super) async fn in_full(connect: &Connect, setup: Setup) -> Result<(Self, SlowSampler), Failure> {
         let mut slow = SlowSampler::new(setup.clone());
-        let backlogs = async { Ok(slow.pass().await.unwrap_or_default()) };
-        let (sampler, backlogs) = try_join!(connect_sampler(setup.clone()), backlogs)?;
+        // A failed slow pass only leaves its figures out.
+        let connected = async { Ok(slow.connect().await.is_ok()) };
+        let (sampler, is_connected) = try_join!(connect_sampler(setup.clone()), connected)?;
+        let mut slow = slow.beside(sampler.surveys());
         let mut watched = Self::new(connect, &setup, sampler).await?;
-        backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
+        if is_connected {
+            for backlog in slow.pass().await.unwrap_or_default() {
+                watched.tracker.set_backlog(backlog);
+            }
+        }
         watched.measure_rates(None).await?;
         Ok((watched, slow))
     }

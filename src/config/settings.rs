@@ -102,7 +102,7 @@ impl Default for Thresholds {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sampling {
     pub interval: Duration,
-    /// Counting stops here, and the screen shows "at least".
+    /// Counting stops here. Larger numbers come from the table's pages.
     pub cap: i64,
     pub leases: i64,
     /// `statement_timeout` of every query of the sampler. Its `lock_timeout` is a tenth of that, 20 to 50 ms.
@@ -113,6 +113,10 @@ pub struct Sampling {
     pub by_type: i64,
     /// Share of the time that sampling may take, 0–1. Above it, the interval gets longer.
     pub budget: f64,
+    /// Pages a second that may be read, on average, for figures that no index gives.
+    pub pages: i64,
+    /// The longest time that one pass may spend on those pages, if somebody is waiting for it.
+    pub longest_sweep: Option<Duration>,
 }
 
 impl Default for Sampling {
@@ -125,6 +129,8 @@ impl Default for Sampling {
             slow_interval: Duration::from_secs(15),
             by_type: 10_000,
             budget: 0.05,
+            pages: 300,
+            longest_sweep: None,
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Whether pgwake has seen enough of the waiting jobs to say that all is well.
 
 use super::facts::Facts;
+use super::figures::OLDEST;
 use crate::model::Trouble;
 use crate::text::age;
 
@@ -20,7 +21,7 @@ impl Facts<'_> {
             return Some(BlindSpot { figure: "ready", why: why.to_string() });
         }
         let why = self.why_age_is_unknown()?;
-        Some(BlindSpot { figure: "oldest_ready_job_age", why })
+        Some(BlindSpot { figure: OLDEST, why })
     }
 
     fn why_age_is_unknown(&self) -> Option<String> {
@@ -30,7 +31,9 @@ impl Facts<'_> {
             Some(why) => Some(why.to_string()),
             // A lower bound can prove that a job is late, but never that none is.
             None if oldest.is_bound() && self.oldest() <= self.thresholds().oldest_ready_s => {
-                Some(format!("only a lower bound is known, ≥{}", age(self.oldest())))
+                let why = self.sample.survey.as_ref().and_then(|survey| survey.why_age.as_ref());
+                let why = why.map_or_else(String::new, |why| format!(" ({why})"));
+                Some(format!("only a lower bound is known, ≥{}{why}", age(self.oldest())))
             }
             None => None,
         }

@@ -1,15 +1,16 @@
 //! Output of `pgwake check`: one line with state, text and performance data. Source: Monitoring Plugins Development
 //! Guidelines, "Plugin Output" and "Performance data".
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::figures::{FIGURES, Figure, UNATTENDED, Unit};
+use super::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::findings::nothing_starts::SHORT_LOOK;
 use super::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use super::range::Range;
 use super::tracker::Tracker;
-use crate::model::{Clients, Quality, Sample, Trouble, describe_unlisted};
+use crate::model::{Clients, Quality, Reading, Sample, Trouble, describe_unlisted};
 use crate::text::without_secrets;
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
@@ -209,12 +210,22 @@ fn check_figure(
     let finding = FINDINGS.iter().filter(|f| f.figure == Some(figure.name) && !has_own_range);
     let found = finding.map(|f| (f, f.judge(facts))).find(|(_, judged)| judged.verdict == Verdict::Bad);
     let (warning, critical) = (own_warning.or(warning), own_critical.or(critical));
-    let reading = (figure.read)(sample);
+    let shown = (figure.read)(sample);
+    let reading = match figure.unit {
+        Unit::Count if has_own_range => (figure.read)(&without_estimates(sample)),
+        _ => shown.clone(),
+    };
+    // A lower bound can prove that a value is too high, but never that it's within its range.
+    let is_open = |range: &Range, value: f64| {
+        reading.is_bound()
+            && (figure.unit == Unit::Count || figure.name == OLDEST)
+            && !range.is_decided_from(value)
+    };
     let name = format!("{} {}", sample.queue, figure.name);
     let mark = reading.quality().mark();
     match (reading.current(), reading.trouble()) {
         (Some(Some(value)), _) => {
-            let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value));
+            let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value) && !is_open(r, *value));
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
                 problems.all.push((
@@ -224,11 +235,12 @@ fn check_figure(
                         None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
                     },
                 ));
-            } else if reading.quality() == Quality::AtLeast
-                && figure.unit == Unit::Count
-                && [warning, critical].into_iter().flatten().any(|r| r.start.max(r.end) > *value)
-            {
-                problems.add_unknown(name.clone(), "counting stopped before the limit");
+            } else if has_own_range && [warning, critical].iter().flatten().any(|r| is_open(r, *value)) {
+                let why = match figure.unit {
+                    Unit::Count => "counting stopped before the limit".to_owned(),
+                    _ => format!("only a lower bound is known, ≥{}s", short(*value)),
+                };
+                problems.add_unknown(name.clone(), &why);
             }
         }
         // A limit that a person has set must not pass unseen.
@@ -248,8 +260,26 @@ fn check_figure(
     }
     let old = RENAMED.iter().filter(|(_, new)| *new == figure.name);
     let labels = std::iter::once(name).chain(old.map(|(old, _)| format!("{} {old}", sample.queue)));
-    let value = reading.current().copied().flatten();
+    let value = shown.current().copied().flatten();
     labels.map(|label| datum(&label, figure, value, warning, critical)).collect::<Vec<_>>().join(" ")
+}
+
+/// The sample with what was really counted in place of each estimated count.
+fn without_estimates(sample: &Sample) -> Cow<'_, Sample> {
+    let Some(survey) = sample.survey.as_ref().filter(|survey| !survey.is_count(sample.taken_at)) else {
+        return Cow::Borrowed(sample);
+    };
+    let mut counted = sample.clone();
+    let to_bound = |count: &mut Reading<u64>, jobs: u64| {
+        if count.is_current() && count.quality() == Quality::Estimate {
+            *count = Reading::at_least(jobs, sample.taken_at);
+        }
+    };
+    for (state, jobs) in &survey.counted {
+        counted.counts.of_mut(*state).into_iter().for_each(|count| to_bound(count, *jobs));
+    }
+    to_bound(&mut counted.counts.expired, 0);
+    Cow::Owned(counted)
 }
 
 pub fn line(level: Level, text: &str) -> String {
@@ -299,7 +329,6 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::diagnosis::findings::calm;
-    use crate::model::Reading;
     use chrono::DateTime;
 
     fn checked(s: Sample, ranges: &Ranges) -> (Level, String) {

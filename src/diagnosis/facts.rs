@@ -9,7 +9,7 @@ use crate::model::{
     Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
     Trouble, WorkerRow, locker_name,
 };
-use crate::text::age;
+use crate::text::{age, rate};
 
 /// Snapshot of one queue. It's plain data, so replaying a recording produces the same findings.
 #[derive(Clone, Copy, Debug)]
@@ -111,6 +111,12 @@ impl<'a> Facts<'a> {
             }
             _ => format!("{ready} ready"),
         }
+    }
+
+    /// `12/s`, `≥12/s` or `—`, for a rate of finished jobs.
+    pub(super) fn done_text(&self, done: Option<f64>) -> String {
+        let mark = if self.sample.flow.done.is_bound() { "≥" } else { "" };
+        done.map_or_else(|| "—".to_owned(), |done| format!("{mark}{}", rate(done)))
     }
 
     /// Live workers: their heartbeat is recent, and their session isn't known to have ended.

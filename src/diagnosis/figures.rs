@@ -39,6 +39,9 @@ impl Figure {
     }
 }
 
+/// The name of the figure for the age of the oldest ready job.
+pub(super) const OLDEST: &str = "oldest_ready_job_age";
+
 type Limits = (Option<Range>, Option<Range>);
 
 fn count(reading: &Reading<u64>) -> Reading<Option<f64>> {

@@ -8,7 +8,7 @@ use super::finding::{Finding, Judged, Level, Verdict};
 use super::onset::{self, Since, Watched};
 use super::series::Series;
 use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
-use crate::text::{age, clean, counted, rate};
+use crate::text::{age, ago, clean, counted, rate};
 
 /// Jobs that have been ready for longer than this many seconds count as waiting.
 const WAITS: f64 = 3.0;
@@ -65,6 +65,11 @@ pub(super) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Di
     };
     let facts = Facts { trend: e.series.trend(e.mono), ..facts };
     let mut found = worst_finding(facts, e, counts).unwrap_or_else(|| flow(facts));
+    let survey =
+        facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
+    if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
+        found.detail += &format!(" · oldest page read {}", ago(seconds));
+    }
     let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
     let paused = match names.as_slice() {
         [] => return found,
@@ -169,14 +174,14 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     }
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
-    let rates = format!("{} in · {} done", show(facts.trend.now.arrived), show(done));
+    let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
     if let Some(spot) = facts.blind_spot() {
         return unknown(format!("{text} ready, wait time unknown: {} · {rates}", spot.why));
     }
     if *waiting == 0 {
         let running = match facts.at_work().unwrap_or(0) {
             0 => String::new(),
-            _ if s.counts.running.quality() == Quality::AtLeast => {
+            _ if s.counts.running.quality() != Quality::Exact => {
                 format!("{} running · ", quantity(&s.counts.running).unwrap_or_default())
             }
             running => format!("{} running · ", counted(running, "job")),

@@ -43,6 +43,11 @@ impl Range {
         Ok(Self { start, end, inside })
     }
 
+    /// Whether the answer is the same for this value and for every larger one.
+    pub(super) fn is_decided_from(&self, value: f64) -> bool {
+        value > self.end || self.end == f64::INFINITY && value >= self.start
+    }
+
     pub fn alerts(&self, value: f64) -> bool {
         ((self.start..=self.end).contains(&value)) == self.inside
     }

@@ -12,6 +12,10 @@ const KEEP: usize = 3600;
 /// Rates are averages over this time.
 const RATE_SPAN: Duration = Duration::from_secs(10);
 
+/// The rebuilt backlog may differ from the first sample by this share, or by this many jobs.
+const JUMP_SHARE: f64 = 0.25;
+const JUMP_JOBS: f64 = 500.0;
+
 /// A queue counts as silent if jobs arrived within this window but no wake-up did.
 const HEARD_SPAN: Duration = Duration::from_secs(2);
 
@@ -34,6 +38,8 @@ struct Point {
     /// How long this point stays valid if no newer point follows.
     lasts: Duration,
     values: [Option<f64>; 6],
+    /// The difference of two estimates says nothing about growth.
+    is_ready_exact: bool,
 }
 
 /// The time over which [`Trend::longer`] is averaged.
@@ -139,6 +145,7 @@ impl Series {
         let (first, end) = (stretch_of(to) as usize, stretch_of(from).ceil() as usize);
         let stretches = past.value()?.stretches.iter().take(end).skip(first);
         let of: fn(&Stretch) -> Option<u64> = match curve {
+            Curve::Ready if !self.past_meets_present() => return None,
             Curve::Ready => return stretches.filter_map(|s| s.waiting).max().map(|jobs| jobs as f64),
             Curve::Arrived => |s| s.arrived,
             Curve::Done => |s| s.done,
@@ -146,6 +153,20 @@ impl Series {
             Curve::OldestReady | Curve::WakeUps => return None,
         };
         mean(&stretches.filter_map(of).map(|jobs| jobs as f64 / Stretch::SECONDS).collect::<Vec<_>>())
+    }
+
+    /// Whether the rebuilt backlog ends about where the first sample begins. If not, the two count different jobs, and
+    /// the chart would jump at the moment when pgwake started.
+    fn past_meets_present(&self) -> bool {
+        let (Some((past, read_at)), Some(first)) = (&self.past, self.points.front()) else { return true };
+        let stretch = (read_at.saturating_sub(first.at).as_secs_f64() / Stretch::SECONDS) as usize;
+        let rebuilt = past.value().and_then(|past| past.stretches.get(stretch)?.waiting);
+        match (rebuilt, first.values[Curve::Ready as usize]) {
+            (Some(rebuilt), Some(live)) => {
+                (rebuilt as f64 - live).abs() <= (live * JUMP_SHARE).max(JUMP_JOBS)
+            }
+            _ => true,
+        }
     }
 
     /// Adds the current readings of a sample that arrived at `at`. `wakeups` is the number of wake-ups per second since
@@ -164,6 +185,7 @@ impl Series {
                 wakeups,
                 sample.counts.ready.current().map(|n| *n as f64),
             ],
+            is_ready_exact: sample.counts.ready.exact_value().is_some(),
         };
         if self.points.len() == KEEP {
             self.points.pop_front();
@@ -247,7 +269,7 @@ impl Series {
     }
 
     fn ready_growth(&self, earlier: &Point) -> Option<f64> {
-        let ready = |point: &Point| point.values[Curve::Ready as usize];
+        let ready = |point: &Point| point.values[Curve::Ready as usize].filter(|_| point.is_ready_exact);
         Some(ready(self.points.back()?)? - ready(earlier)?)
     }
 

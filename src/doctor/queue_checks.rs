@@ -222,13 +222,14 @@ pub(super) async fn leases(session: &Session, queue: &Queue) -> Result<Vec<Check
     Ok(or_pass(out, CHECK, "none expired"))
 }
 
-/// Lists the figures of another library's queue that are left out because an index is missing.
+/// Lists the figures of another library's queue that lack an index.
 pub(super) async fn library_indexes(queue: &Queue) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "indexes";
     let mut out: Vec<Check> = Vec::new();
     for (part, why) in queue.missing_figures().unindexed() {
         let (why, sql) = why.split_once("; add: ").map_or((why, None), |(why, sql)| (why, Some(sql)));
-        let check = Check::warn(CHECK, format!("{} isn't shown: {why}", part.key()));
+        let check =
+            Check::warn(CHECK, format!("{} has to be estimated from the table's pages: {why}", part.key()));
         out.push(check.sql_all(sql.iter().map(|sql| format!("{sql};")).collect()));
     }
     Ok(or_pass(out, CHECK, "enough for every figure, or the table is small"))

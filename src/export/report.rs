@@ -124,10 +124,11 @@ impl QueueReport<'_> {
             let _ = writeln!(out, "- Before: {}", quoted(&past));
         }
         let causes = facts.backlog.and_then(|backlog| backlog.causes.value());
-        for cause in causes.iter().flat_map(|all| &all.causes).filter(|c| !c.cause.is_empty()).take(CAUSES)
-        {
-            let _ =
-                writeln!(out, "- Error of {}: {}", counted(cause.all_jobs(), "job"), quoted(&cause.cause));
+        if let Some(all) = causes {
+            for cause in all.causes.iter().filter(|c| !c.cause.is_empty()).take(CAUSES) {
+                let jobs = all.quality_of(cause).counted(cause.all_jobs(), "job");
+                let _ = writeln!(out, "- Error of {jobs}: {}", quoted(&cause.cause));
+            }
         }
         if found.since.is_some() {
             let _ = writeln!(out, "- Next steps: `pgwake runbook {}`", found.name);

@@ -44,7 +44,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let _ = writeln!(out, "! {cut}");
     }
     for (at, s) in samples.iter().enumerate() {
-        let n = |r: &Reading<u64>| figure(r, |n| count(*n));
+        let n = |r: &Reading<u64>| figure(r, |n| r.quality().digits(*n));
         let seconds = |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "none".to_owned(), age));
         let share =
             |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "no attempts".to_owned(), percent));

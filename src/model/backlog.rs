@@ -4,7 +4,9 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
-use super::{Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Reading, VacuumBlocker};
+use super::{
+    Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Quality, Reading, VacuumBlocker,
+};
 
 text_enum! {
     word:
@@ -23,7 +25,7 @@ text_enum! {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TypeCount {
     /// Hash of the job type, computed by the server. It identifies the type even if `clean` changed the name.
     pub key: String,
@@ -38,6 +40,9 @@ pub struct TypeCount {
     /// Only for finished jobs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub times: Option<JobTimes>,
+    /// Whether `jobs` comes from a sample of the table, or from an earlier count.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_estimate: bool,
 }
 
 /// How long finished jobs waited before they started, and how long they ran.
@@ -54,7 +59,7 @@ pub struct ByType {
     /// Sorted by number of jobs, largest first.
     pub types: Vec<TypeCount>,
     pub seen: u64,
-    /// Whether there are more rows than were read, so every count means "at least".
+    /// Whether there are more rows than were read, so a count that isn't an estimate means "at least".
     pub more: bool,
     /// Types that have ready jobs, but none among the rows that were read. Only an index on the type finds them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -68,6 +73,12 @@ impl ByType {
     /// Whether a type that isn't listed may still have jobs.
     pub(crate) fn may_miss_types(&self) -> bool {
         self.more && !self.has_all_types
+    }
+
+    /// How exact the count of the type with this key is.
+    pub(crate) fn quality_of(&self, key: &str) -> Quality {
+        let is_estimate = self.types.iter().any(|of| of.is_estimate && of.key == key);
+        Quality::of_group(is_estimate, self.more)
     }
 }
 
@@ -97,6 +108,9 @@ pub struct Cause {
     /// When the first and the last of these jobs failed, if the table has a column for it.
     pub first: Option<DateTime<Utc>>,
     pub last: Option<DateTime<Utc>>,
+    /// Whether `jobs` comes from a sample of the table, or from an earlier count.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_estimate: bool,
 }
 
 impl Cause {
@@ -118,6 +132,16 @@ pub struct Causes {
     pub seen: u64,
     /// Whether there are more failed jobs than were read.
     pub more: bool,
+    /// All failed jobs. Unread unless jobs from all over the table were read, and not only the newest.
+    #[serde(default, skip_serializing_if = "Reading::is_unread")]
+    pub total: Reading<u64>,
+}
+
+impl Causes {
+    /// How exact the count of one of these causes is.
+    pub(crate) fn quality_of(&self, cause: &Cause) -> Quality {
+        Quality::of_group(cause.is_estimate, self.more)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -24,6 +24,7 @@ mod sample;
 mod server;
 mod session;
 mod step;
+mod survey;
 mod table_reading;
 mod text_enum;
 mod ways;
@@ -70,6 +71,8 @@ pub use server::*;
 pub use session::*;
 #[doc(hidden)]
 pub use step::*;
+#[doc(hidden)]
+pub use survey::*;
 #[doc(hidden)]
 pub use table_reading::*;
 pub(crate) use text_enum::text_enum;

@@ -21,6 +21,17 @@ text_enum! {
     }
 }
 
+impl Quality {
+    /// The quality of one group's count, in a list that may have left out `more` jobs.
+    pub(super) fn of_group(is_estimate: bool, more: bool) -> Self {
+        match (is_estimate, more) {
+            (true, _) => Self::Estimate,
+            (false, true) => Self::AtLeast,
+            (false, false) => Self::Exact,
+        }
+    }
+}
+
 /// Why a value couldn't be read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

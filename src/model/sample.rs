@@ -3,10 +3,10 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Activity, Attempts, LibraryWorker, TableRates, Ways};
+use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Ways};
 use super::{Clients, Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
 
-/// Jobs by state. Counting stops at a limit.
+/// Jobs by state. Beyond a limit, they are estimated.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Counts {
@@ -26,6 +26,31 @@ pub struct Counts {
 }
 
 impl Counts {
+    /// `None` for done jobs, and for a state that the queue doesn't have.
+    pub(crate) fn of(&self, state: JobState) -> Option<&Reading<u64>> {
+        match state {
+            JobState::Ready => Some(&self.ready),
+            JobState::Scheduled => Some(&self.scheduled),
+            JobState::Running => Some(&self.running),
+            JobState::Failed => Some(&self.failed),
+            JobState::Cancelled => self.cancelled.as_ref(),
+            JobState::Blocked => self.blocked.as_ref(),
+            JobState::Done => None,
+        }
+    }
+
+    pub(crate) fn of_mut(&mut self, state: JobState) -> Option<&mut Reading<u64>> {
+        match state {
+            JobState::Ready => Some(&mut self.ready),
+            JobState::Scheduled => Some(&mut self.scheduled),
+            JobState::Running => Some(&mut self.running),
+            JobState::Failed => Some(&mut self.failed),
+            JobState::Cancelled => self.cancelled.as_mut(),
+            JobState::Blocked => self.blocked.as_mut(),
+            JobState::Done => None,
+        }
+    }
+
     /// The counts of the states that only some queues have, if this one has them.
     pub(crate) fn optional(&self) -> impl Iterator<Item = (JobState, &Reading<u64>)> {
         let all = [(JobState::Blocked, &self.blocked), (JobState::Cancelled, &self.cancelled)];
@@ -160,6 +185,9 @@ pub struct Sample {
     pub activity: Activity,
     #[serde(skip_serializing_if = "Ways::is_default")]
     pub ways: Ways,
+    /// `None` if indexes give every figure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub survey: Option<Surveyed>,
 }
 
 impl Sample {

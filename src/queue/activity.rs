@@ -7,8 +7,8 @@ use super::activity_plan::{ActivityPlan, Choice, ROWS};
 use super::profile::NO_TIME;
 use super::{Queue, shown_id};
 use crate::model::{
-    Attempts, Blocked, HeldBack, Hindrance, JobAction, Mover, Obstacle, Overdue, Repeater, Repeats,
-    Unclaimable, Ways,
+    Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, Overdue, Repeater,
+    Repeats, Unclaimable, Ways,
 };
 use crate::postgres::{Error, Fields, Session};
 use crate::text::clean;
@@ -35,7 +35,7 @@ impl Queue {
             }),
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
             lacks_lease_ends: library.lease.until == NO_TIME,
-            lacks_due_times: library.unknown_times.due.is_some(),
+            lacks_due_times: self.lacks_due_times(),
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
             limits: Vec::new(),
         }
@@ -47,9 +47,11 @@ impl Queue {
         plan: &ActivityPlan,
     ) -> Result<Option<HeldBack>, Error> {
         let Some(source) = chosen(&plan.held_back)? else { return Ok(None) };
-        let rows =
-            session.query(&source.of_queue, &[(&ROWS, Type::INT8), (&MAX_GROUPS, Type::INT8)]).await?;
-        let mut held = HeldBack { more: rows.len() as i64 >= MAX_GROUPS, ..HeldBack::default() };
+        let rows = self
+            .query(session, &source.of_queue, &[(&ROWS, Type::INT8), (&MAX_GROUPS, Type::INT8)])
+            .await?;
+        let more = rows.len() as i64 >= MAX_GROUPS || self.may_miss(JobState::Ready);
+        let mut held = HeldBack { more, ..HeldBack::default() };
         for row in &rows {
             let (jobs, are_ready) = (whole(row, 0)?, row.field(1)?);
             let waited_s = seconds(row, 2)?.unwrap_or(0.0);
@@ -81,7 +83,7 @@ impl Queue {
         if sql.is_empty() {
             return Ok(None);
         }
-        let rows = session.query(sql, &[(&ROWS, Type::INT8), (&NAMED, Type::INT8)]).await?;
+        let rows = self.query(session, sql, &[(&ROWS, Type::INT8), (&NAMED, Type::INT8)]).await?;
         let repeater = |row: &Row| {
             Ok(Repeater {
                 id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),

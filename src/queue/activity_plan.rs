@@ -5,7 +5,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::Queue;
-use super::explain::{AS_MONITOR, flaw, relations, sizes, walk};
+use super::explain::{Affordable, flaw, relations, sizes, walk};
+use super::places::explain_with_places;
 use super::sql::{HeldBackSource, HistorySource, OtherStatesSource};
 use crate::model::Trouble;
 use crate::postgres::{Error, Session};
@@ -97,7 +98,7 @@ impl Queue {
         let rows = ROWS.to_string();
         let params = [("int8", rows.as_str()), ("int8", "100")];
         let params = &params[..if sql.contains("$2") { 2 } else { 1 }];
-        let plan = match session.explain(AS_MONITOR, sql, params).await {
+        let plan = match explain_with_places(session, sql, params).await {
             Ok(plan) => plan,
             Err(e) if e.is_session_lost() || matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
                 return Err(e);
@@ -111,7 +112,11 @@ impl Queue {
         let plan = &plan[0]["Plan"];
         let flaw = match needs_order && sorts(plan) {
             true => Some("it would sort the table".to_owned()),
-            false => flaw(plan, &sizes(session, &relations(plan)).await?, self.inner.library.scan_limit()),
+            false => flaw(
+                plan,
+                &sizes(session, &relations(plan)).await?,
+                Affordable::now_and_then(&self.inner.library),
+            ),
         };
         let todo =
             self.inner.library.index.get(index).map_or_else(String::new, |sql| format!("; add: {sql}"));

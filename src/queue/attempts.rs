@@ -33,7 +33,7 @@ impl Queue {
             if is_needed { self.arrived(session).await.ok().flatten() } else { None }
         };
         let params: [Param<'_>; 2] = [(&ROWS, Type::INT8), (&MAX_TYPES, Type::INT8)];
-        let (rows, newest_id) = join!(session.query(&source.statement, &params), newest_id);
+        let (rows, newest_id) = join!(self.query(session, &source.statement, &params), newest_id);
         let mut attempts = sum_up(&rows?, source, newest_id)?;
         if !source.has_successes {
             attempts.gap = plan.better_history.clone();

@@ -7,7 +7,6 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::Queue;
-use super::missing_indexes::figures_of;
 use crate::model::{Cause, Causes, JobState};
 use crate::postgres::{Error, Fields, Session};
 use crate::text::error::{GAP, PYTHON_FRAME, cause_of, in_full};
@@ -17,7 +16,7 @@ const MAX_CAUSES: usize = 500;
 const MAX_EXAMPLES: usize = 100;
 
 /// A job that has failed or waits for a retry.
-struct Failure {
+pub(super) struct Failure {
     id: String,
     job_type: String,
     /// An excerpt, if the error is long.
@@ -27,7 +26,7 @@ struct Failure {
 }
 
 impl Failure {
-    fn read(row: &Row) -> Result<Self, Error> {
+    pub(super) fn read(row: &Row) -> Result<Self, Error> {
         Ok(Self {
             id: row.text(0)?.unwrap_or_default(),
             job_type: row.clean_text(1)?.unwrap_or_default(),
@@ -46,18 +45,28 @@ impl Queue {
     /// Groups the newest `limit` failed jobs, and the first that wait for a retry, by their error.
     pub async fn causes(&self, session: &Session, limit: i64) -> Result<Causes, Error> {
         let sql = &self.inner.sql.causes;
+        self.ensure_listed(JobState::Failed)?;
         if sql.is_empty() {
-            figures_of(JobState::Failed).first().map_or(Ok(()), |figure| self.ensure_shown(*figure))?;
             return Ok(Causes::default());
         }
-        let rows = session.query(sql, &[(&(limit + 1), Type::INT8)]).await?;
+        let rows = self.query(session, sql, &[(&(limit + 1), Type::INT8)]).await?;
         let failures = rows.iter().map(Failure::read).collect::<Result<Vec<_>, Error>>()?;
-        let mut groups = group(&failures);
+        let causes = self.group_by_cause(session, &failures).await?;
+        let (seen, limit) = (failures.iter().filter(|job| !job.waits).count() as u64, limit.unsigned_abs());
+        let more = seen > limit || self.may_miss(JobState::Failed);
+        Ok(Causes { causes, seen: seen.min(limit), more, ..Causes::default() })
+    }
+
+    /// The largest group comes first.
+    pub(super) async fn group_by_cause(
+        &self,
+        session: &Session,
+        failures: &[Failure],
+    ) -> Result<Vec<Cause>, Error> {
+        let mut groups = group(failures);
         groups.truncate(MAX_CAUSES);
         self.complete_examples(session, &mut groups).await?;
-        let (seen, limit) = (failures.iter().filter(|job| !job.waits).count() as u64, limit.unsigned_abs());
-        let causes = groups.into_iter().map(|group| group.cause).collect();
-        Ok(Causes { causes, seen: seen.min(limit), more: seen > limit })
+        Ok(groups.into_iter().map(|group| group.cause).collect())
     }
 
     /// Replaces excerpts with whole errors. An excerpt stays if its job has changed or can't be read.
@@ -119,6 +128,7 @@ fn sum_up<'a>(cause: String, jobs: &[&'a Failure]) -> Option<Group<'a>> {
         job_type: (*types.first()?).clone(),
         first: described.iter().filter_map(|job| job.ended).min(),
         last: example.ended,
+        is_estimate: false,
     };
     Some(Group { cause, example })
 }

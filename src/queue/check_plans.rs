@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::Queue;
-use super::explain::{AS_MONITOR, flaw, relations, scans, sizes};
+use super::explain::{Affordable, flaw, relations, scans, sizes};
+use super::places::explain_with_places;
 use crate::postgres::{Error, Session};
 use crate::text::clean_block;
 
@@ -108,8 +109,8 @@ impl Queue {
             match self.explain(session, &checked.name, sql).await {
                 Ok(Some(plan)) => {
                     let plan = &plan[0]["Plan"];
-                    let small = self.profile().library.as_ref().and_then(|library| library.scan_limit());
-                    checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?, small);
+                    let most = Affordable::every_second(&self.inner.library);
+                    checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?, most);
                     checked.plan = plan.clone();
                     checked.scans_table = scans(plan, &self.profile().table);
                 }
@@ -137,7 +138,7 @@ impl Queue {
         for id in IDS {
             let params: Vec<(&str, &str)> =
                 params.iter().map(|(of, value)| (*of, if *value == "{id}" { id } else { value })).collect();
-            match session.explain(AS_MONITOR, sql, &params).await {
+            match explain_with_places(session, sql, &params).await {
                 Ok(plan) => return Ok(Some(plan)),
                 // The id column has a different type, so try the next sample.
                 Err(e) if e.is_about_a_row() => last = Some(e),

@@ -3,8 +3,9 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::missing_indexes::Part;
 use super::{Queue, used_params};
-use crate::model::{Inconsistent, LockedRows, NotifyTrigger, RowLocker};
+use crate::model::{Inconsistent, JobState, LockedRows, NotifyTrigger, RowLocker};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
 
@@ -40,6 +41,7 @@ impl Queue {
         if self.is_view() {
             return Err(Error::NotApplicable("a view doesn't show who has locked its rows".to_owned()));
         }
+        self.ensure_listed(JobState::Ready)?;
         let sql = &self.inner.sql.locked_rows;
         if sql.is_empty() {
             return Err(Error::NotApplicable(
@@ -47,13 +49,15 @@ impl Queue {
             ));
         }
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.ready.0, Type::FLOAT8)];
-        read_lockers(&session.query(sql, used_params(sql, &params)).await?)
+        read_lockers(&self.query(session, sql, used_params(sql, &params)).await?)
     }
 
     pub async fn inconsistent(&self, session: &Session, cap: i64) -> Result<Inconsistent, Error> {
         if self.profile().library.is_some() {
             return Err(Error::NotApplicable("not checked in another library's table".to_owned()));
         }
+        self.ensure_shown(Part::Ready)?;
+        self.ensure_shown(Part::Running)?;
         let rows = session.query(&self.inner.sql.inconsistent, &[(&(cap + 1), Type::INT8)]).await?;
         let at = |i: usize| rows.first().map_or(Ok(0), |r| r.field::<i64>(i));
         let (without, ever, parked) = (at(0)?, at(1)?, at(2)?);

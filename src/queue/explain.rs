@@ -5,17 +5,35 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use tokio_postgres::types::Type;
 
+use super::profile::Library;
 use crate::postgres::{Error, Fields, Session};
 use crate::text::{clean, count};
 
 /// Planner settings of the monitor's session.
 pub(super) const AS_MONITOR: &[(&str, &str)] = &[("enable_seqscan", "off"), ("enable_bitmapscan", "off")];
 
-/// Up to this many rows, reading or sorting a whole table is fine.
-const SMALL: f64 = 20_000.0;
-/// An index scan reads too much if it costs more than this plus [`ROW_COST`] for each returned row. (random_page_cost
-/// is 4, and a row needs two reads.)
-const LOOKUP_COST: f64 = 5_000.0;
+/// What a statement may cost.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Affordable {
+    /// Up to this many rows, reading a whole table is fine.
+    rows: f64,
+    /// An index scan reads too much if it costs more than this plus [`ROW_COST`] for each returned row.
+    lookup_cost: f64,
+}
+
+impl Affordable {
+    /// For a statement of every pass.
+    pub(super) fn every_second(library: &Library) -> Self {
+        Self { rows: library.scan_up_to.map_or(20_000.0, f64::from), lookup_cost: 1_500.0 }
+    }
+
+    /// For a statement that rests for longer, the longer it takes.
+    pub(super) fn now_and_then(library: &Library) -> Self {
+        Self { rows: library.scan_up_to.map_or(300_000.0, f64::from), lookup_cost: 5_000.0 }
+    }
+}
+
+/// random_page_cost is 4, and a row needs two reads.
 const ROW_COST: f64 = 10.0;
 
 pub(super) fn walk(node: &Value, visit: &mut impl FnMut(&Value)) {
@@ -56,10 +74,9 @@ pub(super) async fn sizes(
     rows.iter().map(|r| Ok((r.field(0)?, r.field(1)?))).collect()
 }
 
-/// Says why a plan is too expensive: it reads a large table or sorts many rows. `small` is the number of rows
-/// that may be read whole, if it isn't the usual one.
-pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>, small: Option<u32>) -> Option<String> {
-    let small = small.map_or(SMALL, f64::from);
+/// Says why a plan is too expensive: it reads a large table or sorts many rows.
+pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>, most: Affordable) -> Option<String> {
+    let small = most.rows;
     let mut found = None;
     walk(plan, &mut |node| {
         if found.is_some() {
@@ -73,16 +90,22 @@ pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>, small: Option<u3
         let large = rows > small;
         let filters = node["Filter"].is_string();
         let narrows = node["Index Cond"].is_string();
+        // In a table of middling size, the planner may prefer a whole index to the fitting one, because it's cheap.
+        let is_cheap = node["Total Cost"].as_f64().is_some_and(|cost| cost <= most.lookup_cost);
         let table = || format!("{} (~{} rows)", clean(name), count(rows.max(0.0) as u64));
         if kind == "Seq Scan" && large {
             found = Some(format!("it would read the whole of {}", table()));
         } else if kind.starts_with("Bitmap Heap") && large {
             found = Some(format!("it would collect too many rows of {}", table()));
-        } else if kind.starts_with("Index") && large && ((filters && !narrows) || is_expensive(node)) {
+        } else if kind.starts_with("Index")
+            && large
+            && ((filters && !narrows && !is_cheap) || is_expensive(node, most))
+        {
             found = Some(format!("it would scan a whole index of {}", table()));
         } else if kind.ends_with("Sort") {
             let input = node["Plans"][0]["Plan Rows"].as_f64().unwrap_or(0.0);
-            if input > small {
+            // Sorting a row costs about as much again as reading it.
+            if input > small / 2.0 {
                 found = Some(format!("it would sort ~{} rows", count(input as u64)));
             }
         }
@@ -92,11 +115,11 @@ pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>, small: Option<u3
 
 /// Whether a node costs far too much for the rows it returns. Either the condition isn't on the index's first column
 /// and is checked entry by entry, or a filter drops most of what the index returned.
-fn is_expensive(node: &Value) -> bool {
+fn is_expensive(node: &Value, most: Affordable) -> bool {
     let (Some(cost), Some(rows)) = (node["Total Cost"].as_f64(), node["Plan Rows"].as_f64()) else {
         return false;
     };
-    cost > LOOKUP_COST + ROW_COST * rows
+    cost > most.lookup_cost + ROW_COST * rows
 }
 
 #[cfg(test)]
@@ -128,7 +151,8 @@ mod tests {
         ] {
             let mut node = json!({"Node Type": kind, "Relation Name": "jobs"});
             node.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-            let found = flaw(&json!({"Node Type": "Limit", "Plans": [node]}), &sizes, None);
+            let most = Affordable::every_second(&Library::default());
+            let found = flaw(&json!({"Node Type": "Limit", "Plans": [node]}), &sizes, most);
             let is_expected = expected.map_or(found.is_none(), |e| found.iter().any(|f| f.contains(e)));
             assert!(is_expected, "{kind} {fields}: {found:?}");
         }

@@ -9,13 +9,12 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::evidence::read_lockers;
-use super::missing_indexes::figures_of;
 use super::{Queue, shown_id, used_params};
 use crate::model::{
     ByType, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles, PlaceInLine,
     Reading, TableFacts, TypeCount,
 };
-use crate::postgres::{Error, Fields, Param, Session};
+use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::text::error::{has_cause, headline, in_full, summary};
 use crate::text::{clean, clean_block};
 
@@ -51,12 +50,13 @@ impl Queue {
     /// Counts jobs of one state by type. For done jobs, also reads how long they waited and ran.
     pub async fn by_type(&self, session: &Session, state: JobState, limit: i64) -> Result<ByType, Error> {
         let sql = &self.inner.sql.by_type[state as usize];
+        self.ensure_listed(state)?;
         if sql.is_empty() {
-            // Either an index is missing, or the library doesn't have this state.
-            figures_of(state).first().map_or(Ok(()), |figure| self.ensure_shown(*figure))?;
+            // The library doesn't have this state.
             return Ok(ByType::default());
         }
-        let rows = session.query(sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
+        let rows =
+            self.query(session, sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
         let seen: i64 = rows.first().map_or(Ok(0), |r| r.field(4))?;
         Ok(ByType {
             types: rows
@@ -69,11 +69,12 @@ impl Queue {
                         jobs: number(r, 2)?.unwrap_or(0),
                         edge: r.field(3)?,
                         times: (state == JobState::Done).then(|| times(r)).transpose()?,
+                        is_estimate: false,
                     })
                 })
                 .collect::<Result<_, Error>>()?,
             seen: u64::try_from(seen.min(limit)).unwrap_or(0),
-            more: seen > limit,
+            more: seen > limit || self.may_miss(state),
             ..ByType::default()
         })
     }
@@ -102,7 +103,7 @@ impl Queue {
         if sql.is_empty() {
             return Err(Error::NotApplicable("this table has no payload".to_owned()));
         }
-        let rows = session.query(sql, used_params(sql, &params)).await?;
+        let rows = self.query(session, sql, used_params(sql, &params)).await?;
         match &query.cause {
             Some(cause) => jobs_of_cause(&rows, cause, limit),
             None => rows.iter().map(job_row).collect(),
@@ -141,15 +142,18 @@ impl Queue {
 
     /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.
     pub async fn find_id(&self, session: &Session, wanted: &str) -> Result<Option<String>, Error> {
-        match self.job(session, wanted, false).await {
+        let may_be_id = match self.job(session, wanted, false).await {
             Ok(Some(_)) => return Ok(Some(wanted.to_owned())),
-            Ok(None) => {}
-            // The text can't be an id.
-            Err(e) if e.is_about_a_row() => {}
+            Ok(None) => true,
+            Err(e) if e.is_about_a_row() => false,
             Err(e) => return Err(e),
+        };
+        match session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await {
+            Ok(rows) => rows.first().map(|row| row.field(0)).transpose(),
+            // No job has this id, and a large table can't be searched for a type that probably doesn't exist.
+            Err(e) if may_be_id && e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Ok(None),
+            Err(e) => Err(e),
         }
-        let rows = session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await?;
-        rows.first().map(|row| row.field(0)).transpose()
     }
 
     /// Finds out why a ready job is waiting: a lock on its row, or jobs ahead of it.

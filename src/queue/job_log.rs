@@ -4,7 +4,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::Queue;
-use super::explain::{AS_MONITOR, flaw, relations, sizes};
+use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes};
 use crate::model::{JobLog, PastAttempt};
 use crate::postgres::{Error, Fields, Session};
 use crate::text::error::headline;
@@ -23,9 +23,11 @@ impl Queue {
         let (literal, rows) = (quote_literal(id), limit.to_string());
         let plan = session.explain(AS_MONITOR, sql, &[("text", &literal), ("int8", &rows)]).await?;
         let plan = &plan[0]["Plan"];
-        if let Some(flaw) =
-            flaw(plan, &sizes(session, &relations(plan)).await?, self.inner.library.scan_limit())
-        {
+        if let Some(flaw) = flaw(
+            plan,
+            &sizes(session, &relations(plan)).await?,
+            Affordable::now_and_then(&self.inner.library),
+        ) {
             return Err(Error::Skipped(format!("no index: {flaw}")));
         }
         let rows = session.query(sql, &[(&id, Type::TEXT), (&limit, Type::INT8)]).await?;

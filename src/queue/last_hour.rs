@@ -6,7 +6,7 @@ use tokio_postgres::types::Type;
 use super::Queue;
 use super::activity::{seconds, whole};
 use super::rebuild::{Mark, Marks, Traces};
-use crate::model::{Rebuilt, Trouble};
+use crate::model::{JobState, Rebuilt, Trouble};
 use crate::postgres::{Error, Fields, Session};
 
 /// Rows that are read from each source. The second limit is used only if the first doesn't cover the hour.
@@ -25,9 +25,9 @@ impl Queue {
             may_delete: source.is_none_or(|source| source.may_delete),
         };
         let [few, many] = ROWS;
-        let mut marks = read_marks(session, sql, few).await?;
+        let mut marks = read_marks(session, self, sql, few).await?;
         if marks.is_cut() {
-            match read_marks(session, sql, many).await {
+            match read_marks(session, self, sql, many).await {
                 Ok(more) => marks = more,
                 Err(e) if e.trouble() == Trouble::TimedOut => {}
                 Err(e) => return Err(e),
@@ -36,6 +36,8 @@ impl Queue {
         for (job_type, ids) in std::mem::take(&mut marks.retried) {
             marks.first_tried.extend(self.age_of_retried(session, &ids).await.map(|age| (job_type, age)));
         }
+        marks.is_ready_cut |=
+            self.may_miss(JobState::Ready) || self.inner.missing.lacks_state(JobState::Ready);
         let mut rebuilt = marks.rebuild(traces);
         rebuilt.gap = rebuilt.gap.map(|gap| plan.better_history.clone().unwrap_or(gap));
         Ok(rebuilt)
@@ -49,9 +51,9 @@ impl Queue {
     }
 }
 
-async fn read_marks(session: &Session, sql: &str, limit: i64) -> Result<Marks, Error> {
+async fn read_marks(session: &Session, queue: &Queue, sql: &str, limit: i64) -> Result<Marks, Error> {
     let mut marks = Marks::default();
-    for row in session.query(sql, &[(&limit, Type::INT8)]).await? {
+    for row in queue.query(session, sql, &[(&limit, Type::INT8)]).await? {
         let mark = read_mark(&row)?;
         let is_cut = mark.jobs >= limit.unsigned_abs();
         match row.field(0)? {

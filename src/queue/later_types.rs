@@ -15,7 +15,7 @@ impl Queue {
     /// Fills [`ByType::beyond`], if an index has the ready jobs by type and due time.
     pub(crate) async fn add_later_types(&self, session: &Session, ready: &mut ByType) -> Result<(), Error> {
         let sql = &self.inner.sql.later_types;
-        if !ready.more || sql.is_empty() || !is_indexed(session, sql).await? {
+        if !ready.may_miss_types() || sql.is_empty() || !is_indexed(session, sql).await? {
             return Ok(());
         }
         let counted: Vec<&str> = ready.types.iter().map(|of| of.key.as_str()).collect();
@@ -27,7 +27,7 @@ impl Queue {
             if jobs > 0 {
                 let (key, job_type) = (row.field(0)?, row.clean_text(1)?.unwrap_or_default());
                 let edge = row.field(3)?;
-                ready.beyond.push(TypeCount { key, job_type, named_queue: None, jobs, edge, times: None });
+                ready.beyond.push(TypeCount { key, job_type, jobs, edge, ..TypeCount::default() });
             }
         }
         ready.has_all_types = (rows.len() as u64) < TYPES.unsigned_abs();

@@ -42,7 +42,7 @@ impl Queue {
         let params: [Param<'_>; 3] =
             [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8), (&first, Type::INT8)];
         let mut summary = LeaseSummary::default();
-        for row in session.query(&sql, &params).await? {
+        for row in self.query(session, &sql, &params).await? {
             match row.field::<Option<i64>>(10)? {
                 Some(_) => summary.leases.push(lease(&row)?),
                 None => summary.holders.push(holder(&row)?),

@@ -1,19 +1,20 @@
 //! Finds the figures that would need a missing index, so that the monitor doesn't query them.
 //!
 //! A LIMIT doesn't limit how much is read: without an index, finding a few rare rows means reading the whole table. So the
-//! monitor's statements on another library's tables go through EXPLAIN first, which runs nothing.
+//! monitor's statements on other people's tables go through EXPLAIN first, which runs nothing. The sampler gets such
+//! figures from the table's pages instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
 
-use super::explain::{AS_MONITOR, flaw, relations, sizes};
+use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes, walk};
 use super::profile::{Library, Profile, UnknownTimes};
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 
-/// The LIMIT value used for EXPLAIN. It matches the limit of a capped count.
-const LIMIT: &str = "10001";
+/// The parameters for EXPLAIN: the limit of a capped count, and the marks of a plain table.
+const PARAMS: [(&str, &str); 3] = [("int8", "10001"), ("float8", "'-infinity'"), ("float8", "'-infinity'")];
 
 text_enum! {
     key:
@@ -42,6 +43,10 @@ pub struct MissingFigures {
     /// Those of them that only lack a time zone.
     unclear: BTreeSet<Part>,
     unindexed: BTreeMap<Part, String>,
+    /// States without an index whose jobs can be read by pages.
+    placed: Vec<JobState>,
+    /// Whether not even a poor index leads to the ready jobs.
+    scans_for_ready: bool,
     /// Whether the index check was skipped because the table was locked or EXPLAIN timed out.
     is_unchecked: bool,
 }
@@ -56,7 +61,7 @@ impl MissingFigures {
     }
 
     /// The figures that the library's table doesn't record, or not in a known time zone.
-    fn of_library(library: &Library) -> Self {
+    pub(super) fn of_library(library: &Library) -> Self {
         let mut missing = Self::default();
         let UnknownTimes { due, lease_end } = &library.unknown_times;
         for (state, why) in &library.unknown {
@@ -98,12 +103,51 @@ impl MissingFigures {
         self.unknown.len() < other.unknown.len()
     }
 
+    pub(super) fn lacks_zone(&self) -> bool {
+        !self.unclear.is_empty()
+    }
+
     pub fn has(&self, figure: Part) -> bool {
         self.why(figure).is_some()
     }
 
+    pub(crate) fn is_unindexed(&self, figure: Part) -> bool {
+        self.unindexed.contains_key(&figure)
+    }
+
+    /// Whether no list can show the jobs of this state.
     pub(super) fn lacks_state(&self, state: JobState) -> bool {
-        figures_of(state).first().is_some_and(|figure| self.has(*figure))
+        figures_of(state).first().is_some_and(|figure| self.has(*figure)) && !self.placed.contains(&state)
+    }
+
+    /// Whether only an index is missing to count or list the jobs of this state.
+    pub(super) fn lacks_index(&self, state: JobState) -> bool {
+        figures_of(state).first().is_some_and(|figure| self.is_unindexed(*figure))
+            || state == JobState::Running && self.is_unindexed(Part::Leases)
+    }
+
+    pub(super) fn placed(&self) -> &[JobState] {
+        &self.placed
+    }
+
+    pub(super) fn place(&mut self, state: JobState) {
+        if !self.placed.contains(&state) {
+            self.placed.push(state);
+        }
+    }
+
+    pub(super) fn scans_for_ready(&self) -> bool {
+        self.scans_for_ready
+    }
+
+    /// Treats these figures as if they had no index.
+    pub(super) fn avoid_indexes(&mut self, figures: impl Iterator<Item = Part>, why: &str) {
+        for figure in figures {
+            if !self.has(figure) {
+                self.unindexed.insert(figure, why.to_owned());
+            }
+        }
+        self.scans_for_ready = true;
     }
 
     pub fn why(&self, figure: Part) -> Option<&str> {
@@ -145,15 +189,19 @@ pub(super) fn figures_of(state: JobState) -> &'static [Part] {
     }
 }
 
+/// Adds the figures that lack an index to those that are `missing` anyway.
 pub(super) async fn find_missing(
     session: &Session,
+    mut missing: MissingFigures,
     trials: &[(Part, String)],
     library: &Library,
 ) -> Result<MissingFigures, Error> {
-    let mut missing = MissingFigures::of_library(library);
+    if trials.is_empty() {
+        return Ok(missing);
+    }
     let trials = trials.iter().filter(|(figure, _)| !missing.has(*figure));
     let plans = try_join_all(trials.map(async |(figure, sql)| {
-        let plan = session.explain(AS_MONITOR, sql, &[("int8", LIMIT)]).await?;
+        let plan = session.explain(AS_MONITOR, sql, &PARAMS).await?;
         Ok::<_, Error>((*figure, plan))
     }))
     .await;
@@ -167,7 +215,11 @@ pub(super) async fn find_missing(
     let names: BTreeSet<_> = plans.iter().flat_map(|(_, plan)| relations(&plan[0]["Plan"])).collect();
     let sizes = sizes(session, &names).await?;
     for (figure, plan) in plans {
-        if let Some(flaw) = flaw(&plan[0]["Plan"], &sizes, library.scan_limit()) {
+        let plan = &plan[0]["Plan"];
+        if let Some(flaw) = flaw(plan, &sizes, Affordable::every_second(library)) {
+            if figure == Part::Ready {
+                walk(plan, &mut |node| missing.scans_for_ready |= node["Node Type"] == "Seq Scan");
+            }
             let todo =
                 library.index_for(figure.key()).map_or_else(String::new, |sql| format!("; add: {sql}"));
             missing.unindexed.insert(figure, format!("no index: {flaw}{todo}"));

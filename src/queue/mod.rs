@@ -34,7 +34,9 @@ mod missing_indexes;
 mod old_jobs;
 mod open;
 mod other_states;
+mod page_reads;
 mod pauses;
+mod places;
 mod postponed;
 pub mod profile;
 mod prune;
@@ -42,6 +44,7 @@ mod read;
 mod rebuild;
 mod recognize;
 mod releases;
+mod scans;
 mod scratch;
 mod shape;
 mod sql;
@@ -87,8 +90,10 @@ pub(crate) use migrate::{OpenFunctions, Recognized};
 #[doc(hidden)]
 pub use missing_indexes::{MissingFigures, Part};
 pub use open::{Problem, QueueError};
+pub(crate) use page_reads::{Bucket, Extent, PageTally};
 #[doc(hidden)]
 pub use pauses::Claimable;
+pub(crate) use places::{Places, StatePlaces};
 #[doc(hidden)]
 pub use prune::Pruned;
 #[doc(hidden)]
@@ -97,6 +102,7 @@ pub use read::CappedCounts;
 pub use recognize::read_table_shape;
 pub(crate) use recognize::{Candidates, Draft, find_mistakes};
 pub(crate) use releases::{release_warnings, unsupported_releases};
+pub(crate) use scans::Scan;
 #[doc(hidden)]
 pub use scratch::{Tally, mark_scratch};
 pub(crate) use worker_history::{NumberedOutage, WorkerPast, read_pasts, write_reconnects};
@@ -136,6 +142,7 @@ fn shown_id(id: &str) -> String {
 pub struct Queue {
     inner: Arc<Inner>,
     read_from: ReadFrom,
+    places: Arc<Places>,
 }
 
 /// The due times at which the monitor's index scans start. An old snapshot can leave a million dead index entries
@@ -159,6 +166,9 @@ struct Inner {
     may_write: bool,
     may_delete: bool,
     is_view: bool,
+    /// False for a view or a foreign table.
+    has_pages: bool,
+    types: sql::Types,
     completed: complete::Completed,
     /// The sequence behind the id column.
     sequence: Option<String>,
@@ -173,6 +183,19 @@ pub fn channels(queues: &[Queue]) -> Vec<String> {
 }
 
 impl Queue {
+    fn of(inner: Inner) -> Self {
+        Self { inner: Arc::new(inner), read_from: ReadFrom::default(), places: Arc::default() }
+    }
+
+    fn builder(&self) -> sql::LibraryBuilder<'_> {
+        sql::LibraryBuilder::new(&self.inner.profile, &self.inner.library, &self.inner.types)
+    }
+
+    /// Whether both have the very same statements.
+    pub(crate) fn is_copy_of(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.inner, &other.inner)
+    }
+
     pub fn name(&self) -> &str {
         &self.inner.profile.name
     }
@@ -185,7 +208,7 @@ impl Queue {
     #[must_use]
     pub fn reading_from(&self, read_from: ReadFrom) -> Self {
         let read_from = if self.profile().library.is_some() { ReadFrom::default() } else { read_from };
-        Self { inner: Arc::clone(&self.inner), read_from }
+        Self { read_from, ..self.clone() }
     }
 
     /// Whether figures may leave out jobs.
@@ -259,10 +282,7 @@ impl Queue {
     /// Whether only a change in the catalog can change how it's read. Channels and time zones may show in the rows.
     pub(crate) fn is_settled(&self) -> bool {
         let Inner { library, completed, missing, .. } = &*self.inner;
-        library.channels_sql.is_none()
-            && !completed.is_channel_assumed
-            && !missing.has(Part::Oldest)
-            && !missing.has(Part::Expired)
+        library.channels_sql.is_none() && !completed.is_channel_assumed && !missing.lacks_zone()
     }
 
     /// Whether both read their tables in the same way, so that one can stand for both in two databases.

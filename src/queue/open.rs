@@ -14,10 +14,11 @@ use super::missing_indexes::{MissingFigures, find_missing};
 use super::pauses::find_pauses;
 use super::profile::{Library, Profile};
 use super::recognize::Draft;
-use super::sql::{LibraryBuilder, Statements, Types};
-use super::{BATCH, Inner, Queue, ReadFrom};
-use crate::postgres::{Error, Fields, Param, Session, Used};
-use crate::text::{channel_problem, clean, quote_ident, quote_literal};
+use super::scans::place_states;
+use super::sql::{LibraryBuilder, Statements, Types, plain_library};
+use super::{BATCH, Inner, Queue};
+use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
+use crate::text::{channel_problem, clean, quote_ident};
 
 #[derive(Debug, thiserror::Error)]
 pub enum QueueError {
@@ -268,28 +269,35 @@ impl Queue {
             library.keep_fitting(&met);
         }
         let types = table.types(&profile, extras);
-        let missing;
-        let (sql, library) = match profile.library.clone() {
-            None => {
-                missing = MissingFigures::of_plain(&profile);
-                Statements::for_plain(&profile, &types, &missing)
-            }
+        let (library, missing) = match profile.library.clone() {
+            None => (plain_library(&profile, &types), MissingFigures::of_plain(&profile)),
             Some(library) => {
                 if let Some(channels) = &library.channels_sql {
                     (profile.channel, profile.also) = find_channels(session, channels).await?;
                 }
-                let queue = profile.only_queue.as_deref().map(quote_literal);
-                let builder = LibraryBuilder { p: &profile, l: &library, types: &types, queue };
                 for function in &library.calls {
                     session.ensure_trusted(Used::Function(function)).await?;
                 }
-                // Planning every statement is most of the cost of opening a queue.
-                let skips_plans = batch.is_one_of_many && table.is_tiny;
-                let trials = if skips_plans { Vec::new() } else { builder.trials() };
-                missing = find_missing(session, &trials, &library).await?;
-                (builder.all_statements(&missing), *library)
+                let missing = MissingFigures::of_library(&library);
+                (*library, missing)
             }
         };
+        let builder = LibraryBuilder::new(&profile, &library, &types);
+        // Planning every statement is most of the cost of opening a queue.
+        let checks_plans = match profile.library {
+            Some(_) => !(batch.is_one_of_many && table.is_tiny),
+            None => {
+                let is_sampled = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet);
+                is_sampled && profile.schema != "pgwake" && !table.is_tiny
+            }
+        };
+        let trials = if checks_plans { builder.trials() } else { Vec::new() };
+        let mut missing = find_missing(session, missing, &trials, &library).await?;
+        let has_pages = ["r", "p"].contains(&table.kind.as_str());
+        if has_pages {
+            Box::pin(place_states(session, &builder, &mut missing)).await?;
+        }
+        let sql = Statements::build(&builder, &missing);
         // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.
         let is_view = table.kind == "v";
         let may_change = !is_view && !profile.is_guessed();
@@ -302,13 +310,15 @@ impl Queue {
             may_write: table.may_write && may_change,
             may_delete: table.may_delete && may_change,
             is_view,
+            has_pages,
+            types,
             completed,
             sequence,
             missing,
             refused: Default::default(),
             postponed: Default::default(),
         };
-        Ok(Self { inner: std::sync::Arc::new(inner), read_from: ReadFrom::default() })
+        Ok(Self::of(inner))
     }
 }
 

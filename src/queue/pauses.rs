@@ -23,7 +23,7 @@ pub struct Claimable {
 impl Claimable {
     pub(crate) fn oldest_if_known(self) -> Result<Option<f64>, Error> {
         if self.is_cut {
-            return Err(Error::Value("too many jobs or types to look past the paused ones".to_owned()));
+            return Err(Error::Skipped("too many jobs or types to look past the paused ones".to_owned()));
         }
         Ok(self.oldest)
     }

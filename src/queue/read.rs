@@ -34,6 +34,11 @@ impl Queue {
         !library.sources(state).is_empty() || library.unknown.contains_key(&state)
     }
 
+    /// Whether the table has no due times, or none in a known time zone.
+    pub(crate) fn lacks_due_times(&self) -> bool {
+        self.inner.library.unknown_times.due.is_some()
+    }
+
     pub async fn counts(&self, session: &Session, cap: i64) -> Result<CappedCounts, Error> {
         let sql = &self.inner.sql.counts;
         // If every count lacks an index, the statement has no parameter.
@@ -78,12 +83,17 @@ impl Queue {
     pub async fn leases(&self, session: &Session, limit: i64) -> Result<Vec<Lease>, Error> {
         let sql = self.leases_sql()?;
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
-        let rows = session.query(sql, used_params(sql, &params)).await?;
+        let rows = self.query(session, sql, used_params(sql, &params)).await?;
         rows.iter().map(lease).collect()
     }
 
     pub(super) fn leases_sql(&self) -> Result<&str, Error> {
-        self.ensure_shown(Part::Leases)?;
+        if !self.has_places(JobState::Running) {
+            self.ensure_shown(Part::Leases)?;
+            if self.is_placed(JobState::Running) {
+                self.ensure_shown(Part::Running)?;
+            }
+        }
         let sql = Some(self.inner.sql.leases.as_str()).filter(|sql| !sql.is_empty());
         sql.ok_or_else(|| Error::NotApplicable("this table has no leases".to_owned()))
     }

@@ -72,9 +72,9 @@ impl Marks {
         let mut waiting = self.ready.jobs;
         let stretch = |at: usize| {
             let within = |reach: Option<f64>| reach.is_some_and(|s| (at as f64) * Stretch::SECONDS < s);
-            let has_jobs = within(Some(jobs_reach));
+            let has_jobs = within(Some(jobs_reach)) && !self.is_ready_cut;
             let stretch = Stretch {
-                arrived: (has_jobs && !self.is_ready_cut).then_some(arrived[at]),
+                arrived: has_jobs.then_some(arrived[at]),
                 done: within(done_reach).then_some(done[at]),
                 failed: within(failed_reach).then_some(failed[at]),
                 waiting: has_jobs.then_some(waiting),

@@ -13,8 +13,10 @@ mod last_hour;
 mod later_types;
 mod library;
 mod other_states;
+mod pages;
 mod plain;
 mod prune;
+mod template;
 
 use activity::ActivityStatements;
 pub(super) use activity::HeldBackSource;
@@ -22,8 +24,9 @@ use claim::Choice;
 use due_rows::Listed;
 pub(super) use history::HistorySource;
 pub(super) use other_states::OtherStatesSource;
+pub(super) use pages::{EXTENT, StateSource, places_param};
 
-use super::missing_indexes::MissingFigures;
+use super::missing_indexes::{MissingFigures, Part};
 use super::profile::{ActionCase, Library, Profile};
 use crate::model::JobState;
 use crate::text::{quote_ident, quote_literal};
@@ -103,15 +106,27 @@ statements! {
 }
 
 impl Statements {
-    /// Builds all statements for a plain table, and a `Library` that describes the table in SQL.
-    pub(super) fn for_plain(p: &Profile, types: &Types, missing: &MissingFigures) -> (Self, Library) {
+    /// Builds all statements of a queue.
+    pub(super) fn build(builder: &LibraryBuilder<'_>, missing: &MissingFigures) -> Self {
+        let of_monitor = builder.all_statements(missing);
+        if builder.p.library.is_some() {
+            return of_monitor;
+        }
+        let mut all = Self::for_plain(builder.p, builder.types, of_monitor.clone());
+        if missing.is_unindexed(Part::Ready) {
+            all.locked_rows = of_monitor.locked_rows;
+        }
+        all
+    }
+
+    /// Adds the statements of pgwake's own workers and producers.
+    fn for_plain(p: &Profile, types: &Types, of_monitor: Self) -> Self {
         let b = Builder { p, types };
-        let l = b.as_library();
         let (done, remove) = (b.update(&b.set_done()), format!("delete from {} t using", p.relation()));
         let due: Choice = |rows, types| rows.due(types);
         let waiting: Choice = |rows, types| rows.waiting(types);
         let waiting_at: Choice = |rows, types| rows.waiting_at(types);
-        let statements = Self {
+        Self {
             claim: b.claim_due(Listed::AllBut),
             claim_types: b.claim_due(Listed::Only),
             claim_waiting: b.claim_waiting(waiting, Listed::AllBut),
@@ -150,16 +165,21 @@ impl Statements {
                  on conflict (relation) do update set relation = excluded.relation\nreturning 1",
                 p.relation()
             ),
-            ..LibraryBuilder { p, l: &l, types, queue: None }.all_statements(missing)
-        };
-        (statements, l)
+            ..of_monitor
+        }
     }
+}
+
+/// Describes a plain table in SQL.
+pub(super) fn plain_library(p: &Profile, types: &Types) -> Library {
+    Builder { p, types }.as_library()
 }
 
 impl LibraryBuilder<'_> {
     /// The statements of the monitor and the operator, and those that read the queue's activity.
-    pub(super) fn all_statements(&self, missing: &MissingFigures) -> Statements {
-        Statements { activity: self.activity(missing), ..self.statements(missing) }
+    fn all_statements(&self, missing: &MissingFigures) -> Statements {
+        let lists = LibraryBuilder { placed: missing.placed(), ..*self };
+        Statements { activity: self.activity(&lists, missing), ..self.statements(&lists, missing) }
     }
 }
 

@@ -12,13 +12,15 @@ use super::other_states::doubt_counts;
 use super::pace::PaceWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
-use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble};
+use crate::model::{Activity, Attempts, Limits, Quality, Reading, Sample, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Queue};
 
 /// How often the activity is read, unless that would use more than 1/[`SHARE`] of the server's time.
 const EVERY: Duration = Duration::from_secs(3);
 const SHARE: u32 = 300;
+/// The same while a survey takes its part of that time.
+const SHARE_BESIDE_SURVEY: u32 = 500;
 const AT_LEAST_EVERY: Duration = Duration::from_secs(60);
 /// A table that has grown may need another statement.
 const PLAN_EVERY: Duration = Duration::from_secs(300);
@@ -31,6 +33,8 @@ const BACKLOG: f64 = Attempts::RATE_SPAN_S + 0.5;
 #[derive(Default)]
 struct Watch {
     plan: Option<(ActivityPlan, Instant)>,
+    /// The queue whose statements the plan has.
+    planned_for: Option<Queue>,
     read_again_at: Option<Instant>,
     /// The server's time for the last read of the whole batch.
     took_ms: f64,
@@ -87,6 +91,7 @@ impl ActivityWatch {
         };
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
+        let has_survey = samples.iter().any(|sample| sample.survey.is_some());
         let each = watches.iter_mut().zip(queues).zip(samples.iter_mut()).zip(&due);
         let reads = join_all(each.map(|(((watch, queue), sample), is_due)| {
             Box::pin(watch.complete(context, queue, sample, *is_due))
@@ -94,11 +99,12 @@ impl ActivityWatch {
         if due.contains(&true) {
             let (_, took_ms) =
                 server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
+            let share = if has_survey { SHARE_BESIDE_SURVEY } else { SHARE };
             for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
                 // One slow read may have planned its statements, or waited for a busy processor.
                 let usual_ms = std::mem::replace(&mut watch.took_ms, took_ms).min(took_ms);
                 let usual_ms = if context.is_one_of_many { took_ms } else { usual_ms };
-                let pause = Duration::from_secs_f64(usual_ms / 1e3) * SHARE;
+                let pause = Duration::from_secs_f64(usual_ms / 1e3) * share;
                 watch.read_again_at = Some(now + pause.clamp(EVERY, AT_LEAST_EVERY));
             }
         } else {
@@ -141,6 +147,11 @@ impl Watch {
         };
         let plan = match plan {
             Ok(plan) => plan,
+            // Other sessions can be read, however slow the table is.
+            Err(why @ Trouble::Skipped(_)) if sample.ways.is_foreign && !context.is_standby => {
+                let sessions = optional(queue.worker_sessions(session).await.map(Some), at);
+                return Activity { attempts: Reading::unknown(why), sessions, ..Activity::default() };
+            }
             Err(why) => return Activity { attempts: Reading::unknown(why), ..Activity::default() },
         };
         let may_have = |count: &Reading<u64>| count.current() != Some(&0);
@@ -181,6 +192,9 @@ impl Watch {
     }
 
     async fn plan(&mut self, session: &Session, queue: &Queue) -> Result<ActivityPlan, Error> {
+        if self.planned_for.replace(queue.clone()).is_none_or(|planned| !planned.is_copy_of(queue)) {
+            self.plan = None;
+        }
         if let Some((plan, _)) = self.plan.as_ref().filter(|(_, made)| made.elapsed() < PLAN_EVERY) {
             return Ok(plan.clone());
         }
@@ -243,10 +257,19 @@ fn why_not_now(sample: &Sample) -> Option<Trouble> {
 fn use_table_rates(sample: &mut Sample) {
     let (Some(rates), at) = (sample.table_rates(), sample.taken_at) else { return };
     let is_foreign = sample.ways.is_foreign;
+    let is_surveyed = sample.survey.is_some();
     for (counted, of_table) in
         [(&mut sample.flow.done, rates.done), (&mut sample.flow.failed, rates.failed)]
     {
-        if rates.is_whole || counted.current().is_none_or(|counted| is_foreign && *counted < of_table) {
+        if !rates.is_whole && is_surveyed {
+            // In a large table, the newest rows may be far from those that finish.
+            if of_table > counted.current().copied().unwrap_or(0.0) {
+                let quality = if counted.is_current() { counted.quality() } else { Quality::AtLeast };
+                *counted = Reading::new(of_table, quality, at);
+            }
+        } else if rates.is_whole
+            || counted.current().is_none_or(|counted| is_foreign && *counted < of_table)
+        {
             *counted = Reading::estimate(of_table, at);
         }
     }

@@ -17,16 +17,25 @@ const MAX_LOCK_CHECKS: i64 = 20;
 const QUICK: Duration = Duration::from_millis(10);
 
 pub(super) struct QueueAnswers {
+    pub jobs: JobAnswers,
+    pub others: OtherAnswers,
+}
+
+/// The answers that the survey may complete.
+pub(super) struct JobAnswers {
     pub counts: Result<CappedCounts, Error>,
     pub oldest: Result<(Option<f64>, Duration), Error>,
     pub next: Result<Option<f64>, Error>,
     pub leases: Result<LeaseList, Error>,
-    pub arrived: Result<Option<i64>, Error>,
-    pub workers: Result<Vec<WorkerRow>, Error>,
-    pub locked: Option<Result<LockedRows, Error>>,
     pub pauses: Result<Vec<Pause>, Error>,
     /// Read only while something is paused.
     pub claimable: Option<Result<Claimable, Error>>,
+}
+
+pub(super) struct OtherAnswers {
+    pub arrived: Result<Option<i64>, Error>,
+    pub workers: Result<Vec<WorkerRow>, Error>,
+    pub locked: Option<Result<LockedRows, Error>>,
 }
 
 pub(super) struct QueueQuestions {
@@ -94,15 +103,13 @@ pub(super) async fn ask_queue(session: &Session, queue: &Queue, questions: Queue
         only_if(empty.scheduled && has_jobs(|counts| counts.scheduled), queue.next_scheduled(session)),
         only_if(empty.running && has_jobs(|counts| counts.running), read_leases()),
     );
-    QueueAnswers {
+    let jobs = JobAnswers {
         oldest: oldest.or(late_oldest).unwrap_or(Ok((None, Duration::ZERO))),
         next: next.or(late_next).unwrap_or(Ok(None)),
         leases: leases.or(late_leases).unwrap_or(Ok(LeaseList::Whole(Vec::new()))),
         counts,
-        arrived,
-        workers,
-        locked,
         pauses,
         claimable,
-    }
+    };
+    QueueAnswers { jobs, others: OtherAnswers { arrived, workers, locked } }
 }

@@ -8,9 +8,10 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
-use super::ask_queue::{EmptyStates, QueueAnswers, QueueQuestions, ask_queue};
+use super::ask_queue::{EmptyStates, JobAnswers, OtherAnswers, QueueAnswers, QueueQuestions, ask_queue};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
+use super::job_figures::JobFigures;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::long_lists::{KnownLists, Lists, LongLists};
 use super::low_mark::{Found, LowMark};
@@ -18,15 +19,16 @@ use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
 use super::reading::{only_if, reading};
 use super::server_figures::{self, Clock};
 use super::standby;
+use super::survey::{Survey, SurveyPass, Surveys};
 use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
 use crate::model::{
-    Cost, Counts, Evidence, JobState, LockedRows, Quality, Reading, Sample, Trouble, VacuumBlocker,
+    Cost, Counts, Evidence, LockedRows, Quality, Reading, Sample, Trouble, VacuumBlocker,
     VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
-use crate::queue::{CappedCounts, HistoryPoint, HistoryWatch, Part, Queue};
+use crate::queue::{HistoryPoint, HistoryWatch, Queue};
 
 #[derive(Default)]
 pub(super) struct History {
@@ -37,6 +39,7 @@ pub(super) struct History {
     pub(super) last: Option<Sample>,
     low_mark: LowMark,
     long_lists: LongLists,
+    survey: Survey,
     /// For each pass in the last [`IDLE_PERIOD`], whether jobs were waiting although none was running.
     idle_waits: VecDeque<(DateTime<Utc>, bool)>,
     usage: VecDeque<(DateTime<Utc>, f64)>,
@@ -70,6 +73,7 @@ pub(super) type Histories = HashMap<String, History>;
 pub(super) struct Pass<'a> {
     pub sampling: &'a Sampling,
     pub thresholds: &'a Thresholds,
+    pub surveys: &'a Surveys,
     pub number: u64,
     /// Among many queues, row locks are only checked once jobs are seen to wait.
     pub is_one_of_many: bool,
@@ -82,6 +86,13 @@ pub(super) struct Pass<'a> {
 }
 
 impl History {
+    /// The queue whose statements the next pass runs.
+    fn queue_to_ask(&self, opened: &Queue) -> Queue {
+        let avoids_indexes = self.low_mark.avoids_indexes(opened) && self.low_mark.is_resting();
+        let queue = self.survey.queue_to_ask(opened, avoids_indexes);
+        if queue.is_copy_of(opened) { queue.reading_from(self.low_mark.start()) } else { queue }
+    }
+
     fn questions(&self, queue: &Queue, pass: Pass<'_>) -> QueueQuestions {
         let (last, is_slow) = (self.last.as_ref(), self.low_mark.is_slow());
         let cap = if is_slow { pass.sampling.cap.min(SLOW_CAP) } else { pass.sampling.cap };
@@ -104,9 +115,9 @@ impl History {
     }
 
     fn keep_lists(&mut self, answers: &QueueAnswers, first: Option<i64>, now: DateTime<Utc>) {
-        match answers.leases.as_ref().ok().filter(|_| first.is_some()) {
+        match answers.jobs.leases.as_ref().ok().filter(|_| first.is_some()) {
             Some(leases) => {
-                let workers = answers.workers.as_ref().ok().cloned().unwrap_or_default();
+                let workers = answers.others.workers.as_ref().ok().cloned().unwrap_or_default();
                 self.long_lists.keep(KnownLists { leases: leases.clone(), workers }, first, now);
             }
             None => self.long_lists.forget(),
@@ -118,7 +129,7 @@ impl History {
 /// clock can't be read.
 pub(super) async fn run_pass(
     session: &Session,
-    queues: &[Queue],
+    opened: &[Queue],
     histories: &mut Histories,
     rewinds: &mut Rewinds,
     pass: Pass<'_>,
@@ -126,8 +137,7 @@ pub(super) async fn run_pass(
     let Pass { sampling, number, .. } = pass;
     let (probe_timeout, new) = (sampling.probe_timeout, History::default());
     let history = |queue: &Queue| histories.get(queue.name()).unwrap_or(&new);
-    let queues: Vec<Queue> =
-        queues.iter().map(|queue| queue.reading_from(history(queue).low_mark.start())).collect();
+    let queues: Vec<Queue> = opened.iter().map(|queue| history(queue).queue_to_ask(queue)).collect();
     let last = histories.values().filter_map(|history| history.last.as_ref());
     let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
     let lockers: Vec<i32> = locked.flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
@@ -142,6 +152,7 @@ pub(super) async fn run_pass(
     };
     let questions: Vec<_> = queues.iter().map(|queue| history(queue).questions(queue, pass)).collect();
     let are_known: Vec<bool> = questions.iter().map(|it| matches!(it.lists, Lists::Known(_))).collect();
+    let caps: Vec<i64> = questions.iter().map(|it| it.sampling.cap).collect();
     let run = async {
         let answers = queues.iter().zip(questions).map(|(queue, it)| ask_queue(session, queue, it));
         let point = HistoryPoint::read(session, &queues, rewinds.watch.asks_server());
@@ -156,45 +167,62 @@ pub(super) async fn run_pass(
     let clock = server.clock;
     let behind = rewinds.lag.read(session, clock.in_recovery).await;
     let behind = behind.map_or_else(Reading::unknown, |seconds| Reading::exact(seconds, clock.now));
-    if let Some(loss) = session.ended().borrow().clone() {
-        return Err(Error::Statement(loss));
-    }
-    let cost = Cost {
+    ensure_alive(session)?;
+    let mut cost = Cost {
         pass_ms: worked_ms + server.locks_ms,
         interval_ms: u64::try_from(sampling.interval.as_millis()).unwrap_or(u64::MAX),
         effective_ms: 0,
     };
     let change = rewinds.watch.update(point.unwrap_or_default(), &queues);
     rewinds.notes.extend(change.notes);
-    let mut samples: Vec<Sample> = queues
-        .iter()
-        .zip(answers)
-        .enumerate()
-        .map(|(i, (queue, answers))| {
-            let history = histories.entry(queue.name().to_owned()).or_default();
-            move_mark(queue, history, &answers, clock.now, probe_timeout);
-            if !are_known[i] {
-                history.keep_lists(&answers, pass.first_leases, clock.now);
-            }
-            let is_rewound = change.queues.contains(&i);
-            if is_rewound {
-                history.counts.clear();
-                history.low_mark = LowMark::default();
-            }
-            let mut sample = build_sample(queue, history, answers, &server, i);
-            if is_rewound {
-                // This pass may have counted the jobs just before the change.
-                history.counts.clear();
-            }
-            sample.pass = number;
-            sample.cost = cost;
-            sample.evidence.behind = behind.clone();
-            history.last = Some(sample.clone());
-            sample
-        })
-        .collect();
+    let mut samples = Vec::with_capacity(queues.len());
+    for (i, (queue, answers)) in queues.iter().zip(answers).enumerate() {
+        let history = histories.entry(queue.name().to_owned()).or_default();
+        if queue.is_copy_of(&opened[i]) {
+            move_mark(queue, history, &answers.jobs, clock.now, probe_timeout);
+        }
+        if !are_known[i] {
+            history.keep_lists(&answers, pass.first_leases, clock.now);
+        }
+        let is_rewound = change.queues.contains(&i);
+        if is_rewound {
+            history.counts.clear();
+            history.low_mark = LowMark::default();
+            history.survey = Survey::default();
+        }
+        let last = history.last.as_ref();
+        let last_pauses = last.map(|last| last.pauses.clone()).unwrap_or_default();
+        let mut figures = JobFigures::of(queue, answers.jobs, &last_pauses, clock.now);
+        let of_survey = SurveyPass {
+            session,
+            sampling,
+            surveys: pass.surveys,
+            now: clock.now,
+            cap: caps[i],
+            avoids_indexes: history.low_mark.avoids_indexes(queue),
+            has_rates: last.and_then(Sample::table_rates).is_some_and(|rates| rates.is_whole),
+        };
+        Box::pin(history.survey.complete(of_survey, &opened[i], &mut figures)).await;
+        cost.pass_ms += figures.survey_ms;
+        let mut sample = build_sample(queue, history, figures, answers.others, &server, i);
+        if is_rewound {
+            // This pass may have counted the jobs just before the change.
+            history.counts.clear();
+        }
+        sample.pass = number;
+        sample.cost = cost;
+        sample.evidence.behind = behind.clone();
+        history.last = Some(sample.clone());
+        samples.push(sample);
+    }
+    ensure_alive(session)?;
+    samples.iter_mut().for_each(|sample| sample.cost = cost);
     rewinds.clients.complete(&queues, &mut samples, &clients, clock.in_recovery);
     Ok((samples, clock.in_recovery))
+}
+
+fn ensure_alive(session: &Session) -> Result<(), Error> {
+    session.ended().borrow().clone().map_or(Ok(()), |loss| Err(Error::Statement(loss)))
 }
 
 /// Remembers the queues whose long list of leases must be read in full next time. It needs the libraries' workers.
@@ -302,7 +330,7 @@ fn oldest_blocker(blockers: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
 fn move_mark(
     queue: &Queue,
     history: &mut History,
-    answers: &QueueAnswers,
+    answers: &JobAnswers,
     now: DateTime<Utc>,
     limit: Duration,
 ) {
@@ -322,41 +350,6 @@ fn move_mark(
     history.low_mark.update(!queue.skips_jobs(), &found, limit);
 }
 
-/// Turns the counts into readings. They are lower bounds if row security hides rows, or if the pass began at a mark.
-fn read_counts(
-    queue: &Queue,
-    answer: &Result<CappedCounts, Error>,
-    row_security: &Reading<bool>,
-    last: &Counts,
-    at: DateTime<Utc>,
-) -> Counts {
-    let hides_rows = row_security.current() == Some(&true);
-    let skips =
-        |part| queue.skips_jobs() && !matches!(part, Part::Scheduled | Part::Failed | Part::Cancelled);
-    let read =
-        |part: Part, count: fn(&CappedCounts) -> Option<(u64, bool)>| match answer.as_ref().map(count) {
-            Ok(Some((n, capped))) if capped || hides_rows || skips(part) => Reading::at_least(n, at),
-            Ok(Some((n, _))) => Reading::exact(n, at),
-            Ok(None) => {
-                let why = queue.missing_figures().trouble(part);
-                Reading::unknown(why.unwrap_or(Trouble::NotApplicable("not counted here".to_owned())))
-            }
-            Err(e) => Reading::unknown(e.trouble()),
-        };
-    let optional = |state, reading: Reading<u64>, last: &Option<Reading<u64>>| {
-        queue.has_state(state).then(|| reading.or_last(&last.clone().unwrap_or_default()))
-    };
-    Counts {
-        cancelled: optional(JobState::Cancelled, read(Part::Cancelled, |c| c.cancelled), &last.cancelled),
-        blocked: optional(JobState::Blocked, read(Part::Blocked, |c| c.blocked), &last.blocked),
-        ready: read(Part::Ready, |c| c.ready).or_last(&last.ready),
-        scheduled: read(Part::Scheduled, |c| c.scheduled).or_last(&last.scheduled),
-        running: read(Part::Running, |c| c.running).or_last(&last.running),
-        expired: read(Part::Expired, |c| c.expired).or_last(&last.expired),
-        failed: read(Part::Failed, |c| c.failed).or_last(&last.failed),
-    }
-}
-
 fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock: Clock) -> JobCounts {
     let exact = |r: &Reading<u64>| {
         r.current().filter(|_| r.quality() == Quality::Exact).and_then(|n| i64::try_from(*n).ok())
@@ -374,53 +367,40 @@ fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock:
 fn build_sample(
     queue: &Queue,
     history: &mut History,
-    answers: QueueAnswers,
+    mut figures: JobFigures,
+    answers: OtherAnswers,
     server: &ServerAnswers,
     queue_index: usize,
 ) -> Sample {
     let (clock, now) = (server.clock, server.clock.now);
     let last = history.last.take().unwrap_or_else(|| Sample::empty(queue.name(), now));
     let evidence = collect_evidence(history, answers.locked, server, queue_index);
-    let mut counts = read_counts(queue, &answers.counts, &evidence.row_security, &last.counts, now);
+    if evidence.row_security.current() == Some(&true) {
+        figures.doubt(now);
+    }
+    let counts = figures.counts_or_last(&last.counts);
     // the workers' sessions are on the primary
     let backends = server.backends.value().map(Vec::as_slice).filter(|_| !clock.in_recovery);
     let workers = reading(answers.workers.map(|rows| complete_workers(history, rows, backends)), now);
     let rows: &[WorkerRow] = workers.current().map_or(&[], Vec::as_slice);
     let reported = history.workers.update(rows, now);
     let job_counts = build_job_counts(answers.arrived, &counts, clock);
-    let flow = calculate_flow(&history.counts, &job_counts, &reported);
+    let mut flow = calculate_flow(&history.counts, &job_counts, &reported);
+    if let Some(done) = figures.done.filter(|_| !flow.done.is_current()) {
+        flow.done = done;
+    }
     history.counts.retain(|earlier| now - earlier.at < DONE_WINDOW);
     history.counts.push(job_counts);
-    let pauses = reading(answers.pauses, now).or_last(&last.pauses);
-    let mut oldest = answers.oldest.map(|(seconds, _)| seconds);
-    if let Some(claimable) = answers.claimable.filter(|_| pauses.value().is_some_and(|all| !all.is_empty()))
-    {
-        let ready = match &claimable {
-            Ok(c) if c.more => Reading::at_least(c.jobs, now),
-            Ok(c) => Reading::exact(c.jobs, now),
-            Err(e) => Reading::unknown(e.trouble()),
-        };
-        counts.ready = ready.or_last(&last.counts.ready);
-        oldest = claimable.and_then(|c| c.oldest_if_known());
-    }
-    let list = reading(answers.leases, now);
-    let leases = list.map(|list| list.leases().to_vec());
-    let hides_rows = evidence.row_security.current() == Some(&true);
-    let oldest_ready = match oldest {
-        Ok(None) if hides_rows => Reading::unknown(Trouble::hidden_rows()),
-        Ok(oldest) if hides_rows => Reading::at_least(oldest, now),
-        Err(Error::Skipped(_)) if counts.ready.exact_value() == Some(&0) => Reading::exact(None, now),
-        answer => reading(answer, now),
-    };
-    let holders = list.map(|list| group_by_holder(list, rows, backends.unwrap_or(&[]), now));
+    let leases = figures.leases.map(|list| list.leases().to_vec());
+    let holders = figures.leases.map(|list| group_by_holder(list, rows, backends.unwrap_or(&[]), now));
     let mut sample = Sample {
         queue: queue.name().to_owned(),
         pass: 0,
         taken_at: now,
         counts,
-        pauses,
-        next_scheduled: reading(answers.next, now).or_last(&last.next_scheduled),
-        vitals: build_vitals(oldest_ready, server, &workers, &reported.window, &last, now),
+        pauses: figures.pauses,
+        next_scheduled: figures.next.or_last(&last.next_scheduled),
+        vitals: build_vitals(figures.oldest, server, &workers, &reported.window, &last, now),
         // No `or_last` here: the previous rate describes a different interval.
         flow,
         leases: leases.or_last(&last.leases),
@@ -431,6 +411,7 @@ fn build_sample(
         connections: server.connections.map(|(connections, _, _)| *connections).or_last(&last.connections),
         clients: crate::model::Clients::default(),
         evidence,
+        survey: figures.survey,
         ..Sample::default()
     };
     sample.evidence.idle_waits = measure_idle_waits(history, &sample);

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::opened::Opened;
 use super::reading::reading;
+use super::survey::Surveys;
 use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Sink};
 use crate::postgres::Session;
 use crate::queue::{self, AuditTrail, Queue};
@@ -26,13 +27,19 @@ impl LookingBack {
     }
 
     /// Reads whatever is due. `shown` is the queue on the screen.
-    pub(super) async fn read(&mut self, open: &Opened, shown: Option<&str>, sink: &dyn Sink) {
+    pub(super) async fn read(
+        &mut self,
+        open: &Opened,
+        surveys: &Surveys,
+        shown: Option<&str>,
+        sink: &dyn Sink,
+    ) {
         let now = Instant::now();
         for queue in &open.known.queues {
             let is_wanted = open.known.queues.len() <= FEW_QUEUES || shown == Some(queue.name());
             let is_due = self.asked.get(queue.name()).is_none_or(|again| again.is_some_and(|at| at <= now));
             if is_wanted && is_due {
-                let hour = read_last_hour(&open.session, queue).await;
+                let hour = read_last_hour(&open.session, &surveys.queue(queue)).await;
                 self.asked
                     .insert(hour.queue.clone(), (!hour.rebuilt.is_current()).then(|| now + AGAIN_AFTER));
                 sink.emit(Event::LastHour(Box::new(hour)));

@@ -2,19 +2,22 @@
 //!
 //! An old snapshot keeps the index entries of finished jobs, and reading past a million of them takes half a second. In
 //! that case, most passes begin at the first job that the previous pass found. Their counts are lower bounds: jobs that
-//! appear below the mark, for example after a late commit, are missed until the next full read.
+//! appear below the mark, for example after a late commit, are missed until the next full read. Where marks don't help,
+//! those passes leave the indexes alone, and the survey reads the table's pages.
 
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
 use crate::model::{OldSnapshot, VacuumBlocker};
-use crate::queue::{Mark, ReadFrom};
+use crate::queue::{Mark, Queue, ReadFrom};
 
 /// Marks are used if reading everything takes the server longer than this.
 const SLOW: Duration = Duration::from_millis(20);
 /// Full reads may use at most 1/`SHARE` of the time.
 const SHARE: u32 = 200;
+/// Indexes are avoided after this many slow reads, or after one that reached its time limit.
+const SLOW_READS: u32 = 3;
 const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
@@ -26,6 +29,8 @@ pub(super) struct LowMark {
     full_took: Duration,
     /// Two statements were slow. A single one proves nothing: the machine may have been busy, or the cache cold.
     is_confirmed: bool,
+    /// Full reads in a row that were slow.
+    slow_reads: u32,
     /// When to read everything again.
     full_at: Option<Instant>,
     /// How far back from now the marks reach after a full read has timed out. Doubles as long as reads stay cheap.
@@ -50,8 +55,17 @@ pub(super) struct Found {
 impl LowMark {
     /// Where the next pass begins.
     pub(super) fn start(&self) -> ReadFrom {
-        let waits = self.full_at.is_some_and(|at| Instant::now() < at);
-        if waits && !self.has_no_blocker { self.from } else { ReadFrom::default() }
+        if self.is_resting() && !self.has_no_blocker { self.from } else { ReadFrom::default() }
+    }
+
+    /// Whether it's too early to read everything again.
+    pub(super) fn is_resting(&self) -> bool {
+        self.full_at.is_some_and(|at| Instant::now() < at)
+    }
+
+    /// Whether the indexes are too slow, and marks don't help.
+    pub(super) fn avoids_indexes(&self, queue: &Queue) -> bool {
+        self.slow_reads >= SLOW_READS && (queue.profile().library.is_some() || self.blocker.is_none())
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -64,8 +78,16 @@ impl LowMark {
         if is_full {
             self.is_confirmed = took > SLOW && (self.is_slow() || found.first_job_took > SLOW / 2);
             self.full_took = took;
+            let longest = took.max(found.first_job_took);
+            self.slow_reads = match found.took {
+                None => SLOW_READS,
+                Some(_) if found.first_job_took >= limit => SLOW_READS,
+                Some(_) if longest > SLOW => self.slow_reads + 1,
+                Some(_) => 0,
+            };
             self.blocker = self.blocker.take().filter(|_| self.is_slow());
-            self.full_at = self.is_slow().then(|| Instant::now() + took * SHARE);
+            let rests = self.is_slow() || self.slow_reads >= SLOW_READS;
+            self.full_at = rests.then(|| Instant::now() + longest * SHARE);
             self.back = found.took.is_none().then_some(SLACK);
         } else if let Some(back) = self.back {
             self.back = (took < SLOW / 4).then_some(back * 2);

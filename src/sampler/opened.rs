@@ -31,7 +31,7 @@ pub(super) struct Opened {
     pub(super) list_again_at: Instant,
     listed_at: Instant,
     /// Whether the catalog has changed since the queues were last opened.
-    is_catalog_new: bool,
+    pub(super) is_catalog_new: bool,
 }
 
 impl Opened {

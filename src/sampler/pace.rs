@@ -20,6 +20,8 @@ const SAME: f64 = 0.2;
 struct Moment {
     at: DateTime<Utc>,
     oldest_s: Option<f64>,
+    /// Whether an older job may exist, so that a change of the age needn't mean that a job was claimed.
+    is_age_bound: bool,
     /// Jobs in all states but done, if all counts are exact.
     left: Option<u64>,
     /// Type and start of each lease, by id and token.
@@ -41,9 +43,10 @@ impl Moment {
         Self {
             at: sample.taken_at,
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
+            is_age_bound: sample.vitals.oldest_ready.is_bound() && sample.survey.is_some(),
             left: counts.chain(c.optional().map(|(_, count)| count)).map(exact).sum(),
             leases: leases.collect(),
-            has_all_leases: sample.has_all_leases(),
+            has_all_leases: sample.has_all_leases() && !sample.leases.is_bound(),
         }
     }
 }
@@ -83,9 +86,11 @@ impl PaceWatch {
 
     fn compare(&mut self, before: &Moment, now: &Moment, sample: &Sample) {
         let seconds = (now.at - before.at).as_seconds_f64();
-        let head_moved =
-            before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + seconds - SAME));
-        let any_ended = self.has_any_left(before, now, sample);
+        let head_moved = !now.is_age_bound
+            && before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + seconds - SAME));
+        let survey = sample.survey.as_ref();
+        let any_ended = self.has_any_left(before, now, sample)
+            || survey.is_some_and(|survey| survey.last_finish == Some(now.at));
         // Leases enter and leave a partial list while their jobs run.
         let is_whole = before.has_all_leases && now.has_all_leases;
         let any_started = is_whole && now.leases.keys().any(|lease| !before.leases.contains_key(lease));
@@ -94,6 +99,10 @@ impl PaceWatch {
             ended.for_each(|(_, (job_type, since))| self.add_run(job_type, before.at - *since, now.at));
         }
         if !(head_moved || any_ended || any_started) {
+            if now.left.is_none() && survey.is_some_and(|survey| survey.last_change == Some(now.at)) {
+                // Rows change on pages that weren't read, so jobs may be getting done.
+                self.since = now.at;
+            }
             return;
         }
         let quiet = (before.at - self.last_progress.unwrap_or(self.since)).as_seconds_f64();
@@ -148,7 +157,9 @@ impl PaceWatch {
         };
         let ends = attempts.into_iter().flat_map(|attempts| attempts.all.last_end_s()).filter_map(ago);
         let starts = sample.leases.current().into_iter().flatten().filter_map(|lease| lease.since);
-        let on_record = attempts.filter(|attempts| attempts.has_successes);
+        // In a large table, the newest rows may be far from those that finish.
+        let on_record = attempts
+            .filter(|attempts| attempts.has_successes && (attempts.is_whole || sample.survey.is_none()));
         let pause = self.pauses.front().map(|(_, longest)| *longest);
         let pause = pause.filter(|longest| self.moves >= MOVES || *longest >= MOVES as f64);
         let pauses = pause.into_iter().chain(on_record.and_then(|attempts| attempts.longest_pause_s));

@@ -19,6 +19,7 @@ use super::queue_changes::describe_changes;
 use super::setup::Setup;
 use super::slow::read_for_findings;
 use super::standby::Lag;
+use super::survey::{Census, Surveys};
 use crate::config::Sampling;
 use crate::model::{
     Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
@@ -29,7 +30,7 @@ use crate::queue::profile::Profile;
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
-const MAX_STATEMENTS: u32 = 9;
+const MAX_STATEMENTS: u32 = 12;
 /// Time that a pass may take in addition to the time limits of its statements.
 const EXTRA_TIME: Duration = Duration::from_secs(2);
 /// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
@@ -38,6 +39,9 @@ const READ_ONLY_CHECK_EVERY: u64 = 2;
 const CATALOG_CHECK_EVERY: u64 = 30;
 /// That check is this many times rarer for a dashboard whose tables haven't changed.
 const SETTLED_FACTOR: u64 = 4;
+/// Opening a large table may read a sample of it. While the catalog stays the same, that takes 1/this of the time.
+const CHECK_SHARE: u32 = 1_000;
+const LONGEST_CHECK_REST: Duration = Duration::from_secs(300);
 /// The queues that aren't on the screen are read after this long for each of them, but within these bounds.
 const PER_UNSEEN_QUEUE: Duration = Duration::from_millis(200);
 const UNSEEN_EVERY: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(10));
@@ -54,11 +58,13 @@ pub struct Sampler {
     /// `None` without a dashboard.
     attention: Option<Attention>,
     histories: Histories,
+    census: Census,
     activity: ActivityWatch,
     rewinds: Rewinds,
     passes: u64,
     /// The pass in which the queues were last opened or checked.
     checked_in_pass: u64,
+    check_rests_until: Instant,
     successful: u64,
     /// The session is lost, and that has been reported.
     is_lost: bool,
@@ -78,10 +84,12 @@ impl Sampler {
             attention: None,
             open,
             histories: Histories::default(),
+            census: Census::default(),
             activity: ActivityWatch::default(),
             rewinds: Rewinds::default(),
             passes: 0,
             checked_in_pass: 0,
+            check_rests_until: Instant::now(),
             successful: 0,
             is_lost: false,
             outage: None,
@@ -138,6 +146,11 @@ impl Sampler {
         self.attention.get_or_insert_default().clone()
     }
 
+    /// For a slow sampler, whose lists need to know where the jobs of a large table are.
+    pub(crate) fn surveys(&self) -> Surveys {
+        self.census.surveys.clone()
+    }
+
     fn shown(&self) -> Option<Shown> {
         self.attention.as_ref().map(|attention| attention.shown.borrow().clone())
     }
@@ -173,9 +186,14 @@ impl Sampler {
         if self.passes > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(true).await?;
         }
-        if self.passes >= self.checked_in_pass + self.passes_between_checks() {
+        let rests = Instant::now() < self.check_rests_until && !self.open.is_catalog_new;
+        if self.passes >= self.checked_in_pass + self.passes_between_checks() && !rests {
             self.checked_in_pass = self.passes;
+            let began = Instant::now();
             self.open.ensure_same_queues().await?;
+            if self.census.surveys.are_running() {
+                self.check_rests_until = began + (began.elapsed() * CHECK_SHARE).min(LONGEST_CHECK_REST);
+            }
         }
         Ok(samples)
     }
@@ -194,11 +212,12 @@ impl Sampler {
         let waits = |sample: &Sample| !matches!(sample.vitals.oldest_ready.current(), Some(None));
         let waiting: Vec<_> =
             self.open.known.queues.iter().zip(samples).filter(|(_, s)| waits(s)).collect();
-        let (session, limit) = (&self.open.session, self.setup.sampling.by_type);
+        let (session, sampling) = (&self.open.session, &self.setup.sampling);
         let mut backlogs = Vec::new();
         for batch in waiting.chunks(BATCH) {
-            let reads =
-                batch.iter().map(|(queue, sample)| read_for_findings(session, queue, sample, limit));
+            let reads = batch
+                .iter()
+                .map(|(queue, sample)| read_for_findings(session, queue, sample, sampling, &self.census));
             backlogs.extend(join_all(reads).await);
         }
         backlogs
@@ -207,7 +226,7 @@ impl Sampler {
     /// Rebuilds the last hour of the queue with this name.
     pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
         let queue = self.open.known.queues.iter().find(|queue| queue.name() == name)?;
-        Some(read_last_hour(&self.open.session, queue).await)
+        Some(read_last_hour(&self.open.session, &self.census.surveys.queue(queue)).await)
     }
 
     /// What people did in the last hour. `None` if the database has no audit table that this role may read.
@@ -220,10 +239,12 @@ impl Sampler {
     async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
         let (sampling, thresholds, shown) = (self.setup.sampling, self.setup.thresholds, self.shown());
         let deadline = pass_deadline(queues.len(), sampling.probe_timeout);
+        let surveys = self.surveys();
         let is_one_of_many = self.open.known.queues.len() > BATCH;
         let pass = Pass {
             sampling: &sampling,
             thresholds: &thresholds,
+            surveys: &surveys,
             number: self.passes,
             is_one_of_many,
             checks_history: round != Round::Shown,
@@ -258,7 +279,8 @@ impl Sampler {
             is_one_of_many,
             is_unseen,
         };
-        let complete = Box::pin(self.activity.complete(context, queues, &mut samples));
+        let queues: Vec<Queue> = queues.iter().map(|queue| surveys.queue(queue)).collect();
+        let complete = Box::pin(self.activity.complete(context, &queues, &mut samples));
         timeout(deadline, complete).await.map_err(|_| Error::Deadline(deadline))?;
         if let Some(attention) = &self.attention {
             attention.note(&samples);
@@ -348,6 +370,7 @@ impl Sampler {
             }
         }
         self.rewinds.lag = Lag::default();
+        self.census.surveys.forget_queues();
         self.attention.iter().for_each(Attention::forget_queues);
         self.activity.forget_plans();
         let channels = queue::channels(&self.open.known.queues);

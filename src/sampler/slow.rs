@@ -19,6 +19,7 @@ use super::opened::{Opened, open};
 use super::reading::reading;
 use super::server_figures::Clock;
 use super::setup::Setup;
+use super::survey::{Census, Subject, Surveys, look_once};
 use super::{server_figures, standby, vacuum_blockers};
 use crate::config::Sampling;
 use crate::model::{
@@ -30,6 +31,8 @@ use crate::queue::{BATCH, Queue, QueueError};
 
 const DEADLINE: Duration = Duration::from_secs(5);
 const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
+/// Statements of a census that may each run into their time limit.
+const CENSUS_STATEMENTS: u32 = 4;
 /// Opening a session takes many round trips, and there may be a thousand queues.
 const OPEN_DEADLINE: Duration = Duration::from_secs(60);
 const MAX_LISTED: i64 = 200;
@@ -43,6 +46,12 @@ const MAX_DONE: i64 = 1_000;
 /// How often jobs are counted by type, unless that would use more than 1/[`COUNT_SHARE`] of the time.
 const COUNT_EVERY: Duration = Duration::from_secs(2);
 const COUNT_SHARE: u32 = 200;
+/// The share of `sampling.budget` that full passes get while the fast pass has to read pages.
+const LARGE_TABLE_SHARE: f64 = 0.05;
+/// [`COUNT_SHARE`] for that time.
+const LARGE_COUNT_SHARE: u32 = 800;
+/// How long a pass waits for the first look at a table whose lists need it.
+const FAST_PASS_WITHIN: Duration = Duration::from_secs(5);
 /// The session is reopened this often, which also notices new grants and indexes.
 const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// Longest pause after a failed pass.
@@ -53,8 +62,8 @@ pub struct SlowSampler {
     open: Option<Opened>,
     opened_at: Instant,
     last: HashMap<String, Backlog>,
-    /// Server time of the last pass that only counted jobs by type.
-    counting_took: Duration,
+    /// The shortest pause that keeps counting by type within its share.
+    counting_rest: Duration,
     /// The shortest pause that keeps full passes within the sampling budget.
     full_rest: Duration,
     looking_back: Option<LookingBack>,
@@ -62,6 +71,9 @@ pub struct SlowSampler {
     attention: Attention,
     /// Whether it runs for long, so that statements are worth preparing.
     is_lasting: bool,
+    census: Census,
+    /// Whether a fast pass surveys the tables. If not, each full pass takes a look of its own.
+    has_fast_pass: bool,
 }
 
 /// Whether the failure causes are stale: they cover more jobs than are still failed, as happens after a retry.
@@ -72,18 +84,31 @@ fn explains_too_much(backlog: &Backlog) -> bool {
 
 impl SlowSampler {
     pub fn new(setup: Setup) -> Self {
-        let (counting_took, full_rest) = (Duration::ZERO, Duration::ZERO);
+        let (counting_rest, full_rest) = (Duration::ZERO, Duration::ZERO);
         Self {
             setup,
             open: None,
             opened_at: Instant::now(),
             last: HashMap::new(),
-            counting_took,
+            counting_rest,
             full_rest,
             looking_back: None,
             attention: Attention::default(),
             is_lasting: false,
+            census: Census::default(),
+            has_fast_pass: false,
         }
+    }
+
+    /// Uses what a fast pass finds out about large tables.
+    #[must_use]
+    pub(crate) fn beside(self, surveys: Surveys) -> Self {
+        Self { census: Census::of(surveys), has_fast_pass: true, ..self }
+    }
+
+    /// Opens the session ahead of the first pass.
+    pub(crate) async fn connect(&mut self) -> Result<(), QueueError> {
+        self.open_session().await.map(drop)
     }
 
     /// Reads mostly the queue on the screen. Also reads its past, and follows the audit tables.
@@ -132,12 +157,12 @@ impl SlowSampler {
                         let failed = RETRY_AFTER.min(self.setup.sampling.slow_interval);
                         full_at = now + first.map_or(failed, |b| Duration::from_millis(b.interval_ms));
                     }
-                    next = full_at.min(now + COUNT_EVERY.max(self.counting_took * COUNT_SHARE));
+                    next = full_at.min(now + COUNT_EVERY.max(self.counting_rest));
                     for backlog in read.unwrap_or_default() {
                         sink.emit(Event::Backlog(Box::new(backlog)));
                     }
                     if let (Some(looking_back), Some(open)) = (&mut self.looking_back, &self.open) {
-                        Box::pin(looking_back.read(open, shown_queue.as_deref(), sink.as_ref())).await;
+                        Box::pin(looking_back.read(open, &self.census.surveys, shown_queue.as_deref(), sink.as_ref())).await;
                     }
                 }
             }
@@ -156,8 +181,16 @@ impl SlowSampler {
         if is_full && self.opened_at.elapsed() > REOPEN_AFTER {
             self.open = None;
         }
-        let (last, attention) = (self.last.clone(), self.attention.clone());
-        let asked = read_queues(self.open_session().await?, &last, &sampling, &attention, is_full).await;
+        self.open_session().await?;
+        let Some(opened) = &self.open else { return Ok(Vec::new()) };
+        let (census, attention) = (&self.census, &self.attention);
+        if self.has_fast_pass {
+            census.surveys.wait_for(&opened.known.queues, FAST_PASS_WITHIN).await;
+        } else if is_full {
+            look_once(&opened.session, &opened.known.queues, &sampling, &census.surveys).await;
+        }
+        let how = How { sampling: &sampling, attention, census, is_full };
+        let asked = read_queues(opened, &self.last, how).await;
         let Pass { blockers, mut backlogs, took_ms: pass_ms } = match asked {
             Ok(done) => done,
             Err(e) => {
@@ -165,12 +198,15 @@ impl SlowSampler {
                 return Err(e.into());
             }
         };
-        let needed = Duration::from_secs_f64(pass_ms / 1e3 / sampling.budget.max(1e-3));
+        let is_large = self.census.surveys.are_running();
+        let share = if is_large { LARGE_TABLE_SHARE } else { 1.0 };
+        let needed = Duration::from_secs_f64(pass_ms / 1e3 / (sampling.budget.max(1e-3) * share));
         let interval = sampling.slow_interval.max(needed.min(Duration::from_secs(300)));
         if is_full {
             self.full_rest = needed;
         } else {
-            self.counting_took = Duration::from_secs_f64(pass_ms / 1e3);
+            let share = if is_large { LARGE_COUNT_SHARE } else { COUNT_SHARE };
+            self.counting_rest = Duration::from_secs_f64(pass_ms / 1e3) * share;
         }
         for backlog in &mut backlogs {
             if let Some(blockers) = &blockers {
@@ -219,7 +255,13 @@ impl SlowSampler {
         query: &JobQuery,
         among: i64,
     ) -> Result<(Vec<JobRow>, DateTime<Utc>), Error> {
+        let (surveys, sampling, has_fast_pass) =
+            (self.census.surveys.clone(), self.setup.sampling, self.has_fast_pass);
         let (session, queue) = self.find_queue(queue).await?;
+        if !has_fast_pass && queue.needs_places() {
+            look_once(session, std::slice::from_ref(queue), &sampling, &surveys).await;
+        }
+        let queue = surveys.queue(queue);
         let run = async {
             let (clock, jobs) =
                 join!(server_figures::clock(session), queue.jobs(session, query, among, MAX_LISTED));
@@ -355,6 +397,15 @@ struct Pass {
     took_ms: f64,
 }
 
+/// What all queues of a pass share.
+#[derive(Clone, Copy)]
+struct How<'a> {
+    sampling: &'a Sampling,
+    attention: &'a Attention,
+    census: &'a Census,
+    is_full: bool,
+}
+
 /// The queue on the screen. A full pass adds the others if there are few, or else those in which jobs wait.
 fn choose_queues(all: &[Queue], attention: &Attention, is_full: bool) -> Vec<Queue> {
     let shown = attention.shown.borrow().queue.clone();
@@ -369,10 +420,9 @@ fn choose_queues(all: &[Queue], attention: &Attention, is_full: bool) -> Vec<Que
 async fn read_queues(
     opened: &Opened,
     last: &HashMap<String, Backlog>,
-    sampling: &Sampling,
-    attention: &Attention,
-    is_full: bool,
+    how: How<'_>,
 ) -> Result<Pass, Error> {
+    let How { sampling, attention, is_full, .. } = how;
     let session = &opened.session;
     let mut pass = Pass { blockers: None, backlogs: Vec::new(), took_ms: 0.0 };
     for (at, batch) in choose_queues(&opened.known.queues, attention, is_full).chunks(BATCH).enumerate() {
@@ -382,7 +432,7 @@ async fn read_queues(
             opened.ensure_same_role(clock.in_recovery)?;
             let read = |queue: &Queue| {
                 let last = last.get(queue.name()).cloned();
-                read_queue(session, queue.clone(), last, clock, sampling.by_type, attention, is_full)
+                read_queue(session, how.census.surveys.queue(queue), last, clock, how)
             };
             let blockers = async {
                 if reads_server { Some(vacuum_blockers::find_vacuum_blockers(session).await) } else { None }
@@ -399,6 +449,7 @@ async fn read_queues(
             Ok::<_, Error>(())
         };
         let deadline = DEADLINE + DEADLINE_PER_QUEUE * u32::try_from(batch.len()).unwrap_or(u32::MAX);
+        let deadline = deadline + sampling.probe_timeout * CENSUS_STATEMENTS;
         timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))??;
     }
     Ok(pass)
@@ -409,16 +460,19 @@ pub(super) async fn read_for_findings(
     session: &Session,
     queue: &Queue,
     sample: &Sample,
-    limit: i64,
+    sampling: &Sampling,
+    census: &Census,
 ) -> Backlog {
     let now = sample.taken_at;
+    let queue = &census.surveys.queue(queue);
     let done = async {
         match sample.counts.running.current() {
             Some(0) => Reading::default(),
             _ => reading(queue.by_type(session, JobState::Done, MAX_DONE).await, now),
         }
     };
-    let (ready, done) = join!(queue.by_type(session, JobState::Ready, limit), done);
+    let (ready, done) =
+        join!(census.by_type(Subject { session, sampling, queue, state: JobState::Ready }), done);
     Backlog { ready: reading(ready, now), done, ..Backlog::empty(queue.name(), now) }
 }
 
@@ -428,10 +482,10 @@ async fn read_queue(
     queue: Queue,
     last: Option<Backlog>,
     clock: Clock,
-    limit: i64,
-    attention: &Attention,
-    is_full: bool,
+    how: How<'_>,
 ) -> Backlog {
+    let How { sampling, attention, census, is_full } = how;
+    let subject = |state| Subject { session, sampling, queue: &queue, state };
     let now = clock.now;
     let last = last.unwrap_or_else(|| Backlog::empty(queue.name(), now));
     let others = async {
@@ -440,7 +494,7 @@ async fn read_queue(
         }
         let (done, causes, table, inconsistent, triggers) = join!(
             queue.by_type(session, JobState::Done, MAX_DONE),
-            queue.causes(session, MAX_FAILED),
+            Box::pin(census.causes(subject(JobState::Failed), MAX_FAILED)),
             queue.table_facts(session),
             queue.inconsistent(session, MAX_INCONSISTENT),
             queue.notify_triggers(session),
@@ -460,7 +514,7 @@ async fn read_queue(
         let was_empty = last.jobs_in(state).current().is_some_and(|jobs| jobs.seen == 0);
         match was_empty && attention.has_none(queue.name(), state) {
             true => Ok(ByType::default()),
-            false => queue.by_type(session, state, limit).await,
+            false => Box::pin(census.by_type(subject(state))).await,
         }
     };
     let optional = async |state| match queue.has_state(state) {
@@ -468,7 +522,7 @@ async fn read_queue(
         false => Reading::default(),
     };
     let ready = async {
-        let mut ready = queue.by_type(session, JobState::Ready, limit).await?;
+        let mut ready = Box::pin(census.by_type(subject(JobState::Ready))).await?;
         // If this fails, the types beyond the limit stay unknown.
         let _ = Box::pin(queue.add_later_types(session, &mut ready)).await;
         Ok(ready)

@@ -66,7 +66,7 @@ async fn failed_jobs_are_grouped_without_their_ids_and_numbers() {
     .await;
     let ran = run(&["failures", db.conninfo(), "--profile", "jobs", "--json"], &[], "");
     let json: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
-    assert_eq!((&json[0]["read"], &json[0]["is_sample"]), (&1000.into(), &true.into()), "the newest only");
+    assert_eq!((&json[0]["read"], &json[0]["is_sample"]), (&1043.into(), &false.into()), "all of them");
 }
 
 #[tokio::test]

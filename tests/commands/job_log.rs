@@ -56,7 +56,7 @@ async fn good_jobs_executions_are_read_unless_a_large_table_lacks_its_index() {
     assert_eq!(attempts(&failed), json!([[2, "p1", "Bounce: 1"], [1, "p2", "Bounce: 2"]]));
     assert_eq!(failed["worker"], "p1");
     let grow = "drop index by_job;
-                insert into good_job_executions select gen_random_uuid(), now() from generate_series(1, 30000);
+                insert into good_job_executions select gen_random_uuid(), now() from generate_series(1, 310000);
                 analyze good_job_executions";
     sql(&scene.client, grow).await;
     let failed = job(&scene, &id);

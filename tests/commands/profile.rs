@@ -293,17 +293,16 @@ async fn a_file_in_the_profiles_folder_overrides_a_built_in_profile() {
 }
 
 #[tokio::test]
-async fn a_large_unindexed_table_skips_costly_figures_and_suggests_an_index() {
+async fn a_large_unindexed_table_is_read_by_pages_and_gets_an_index_suggested() {
     let db = with(RIVER).await;
     let client = db.connect().await;
     let fill = "insert into river_job (state, finalized_at) select 'completed', now() from generate_series(1, 100000); analyze river_job";
     client.batch_execute(fill).await.unwrap();
     let status = json(&["status", "--json", db.conninfo()]);
     let ready = &status["queues"][0]["ready"];
-    assert_eq!((&ready["quality"], &ready["value"]), (&"unknown".into(), &Value::Null));
-    let why = ready.to_string();
-    assert!(why.contains("no index: it would read the whole of river_job"), "{why}");
+    assert_eq!(ready["value"], 3);
     let check = ok(&["profile", "check", "-d", db.conninfo()]);
+    assert!(check.contains("it would read the whole of river_job"), "{check}");
     assert!(check.contains("▲ without an index") && check.contains("\n    add: create index"), "{check}");
     client.batch_execute("create index on river_job (state, queue, scheduled_at, id)").await.unwrap();
     let status = json(&["status", "--json", db.conninfo()]);

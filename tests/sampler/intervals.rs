@@ -81,7 +81,7 @@ async fn timeouts_in_three_queues_are_reported_and_the_session_is_kept() {
 }
 
 #[tokio::test]
-async fn an_index_added_while_sampling_enables_the_figure_that_needed_it() {
+async fn an_index_added_while_sampling_replaces_the_survey() {
     let db = support::database().await;
     let client = db.connect().await;
     run(&client, include_str!("../peers/fixtures/river.sql")).await;
@@ -95,9 +95,9 @@ async fn an_index_added_while_sampling_enables_the_figure_that_needed_it() {
     .await;
     let setup = patient(db.conninfo());
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
-    let lacking = sampler.sample().await.unwrap().remove(0).counts.ready;
-    assert_eq!(lacking.value(), None);
-    let why = lacking.trouble().unwrap().to_string();
+    let lacking = sampler.sample().await.unwrap().remove(0);
+    assert_eq!(lacking.counts.ready.current(), Some(&5));
+    let why = lacking.survey.unwrap().why_age.unwrap();
     assert!(why.contains("no index: it would read the whole of river_job"), "{why}");
     run(&client, "create index on river_job (state, queue, priority, scheduled_at, id)").await;
     // Indexes are only checked every so often.
@@ -110,7 +110,8 @@ async fn an_index_added_while_sampling_enables_the_figure_that_needed_it() {
     }
     assert!(told.as_ref().is_some_and(|t| t.contains("the indexes have changed")), "{told:?}");
     let mut anew = Sampler::connect(setup).await.unwrap();
-    assert_eq!(anew.sample().await.unwrap().remove(0).counts.ready.current(), Some(&5));
+    let indexed = anew.sample().await.unwrap().remove(0);
+    assert_eq!((indexed.counts.ready.current(), indexed.survey), (Some(&5), None));
 }
 
 #[tokio::test]

@@ -105,7 +105,7 @@ async fn a_late_job_behind_a_long_paused_backlog_is_not_ok() {
     .await;
     let check = pgwake(&db, &["check", "-t", "200s"]);
     assert_ne!(check.code, 0, "{check:?}");
-    assert!(check.out.contains("the paused ones"), "{check:?}");
+    assert!(check.out.contains("1 ready, the oldest for 2h"), "{check:?}");
 }
 
 #[tokio::test]
@@ -120,7 +120,7 @@ async fn a_late_job_behind_a_thousand_other_types_is_not_ok() {
     .await;
     let status = pgwake(&db, &["status", "--json", "--queue", "jobs"]);
     let json: Value = serde_json::from_str(&status.out).unwrap();
-    assert_eq!(json["queues"][0]["oldest_ready_job_age_seconds"]["quality"], "unknown");
+    assert!(json["queues"][0]["oldest_ready_job_age_seconds"]["value"].as_f64() >= Some(7_200.0), "{json}");
 }
 
 #[tokio::test]

@@ -16,18 +16,18 @@ fn jobs(db: &support::Db) -> Exporter {
 }
 
 #[tokio::test]
-async fn a_count_that_stopped_at_its_cap_says_so_and_the_others_do_not() {
+async fn an_estimated_count_says_so_and_the_others_do_not() {
     let db = migrated().await;
     sql(
         &db.connect().await,
-        "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 10050)",
+        "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 60000)",
     )
     .await;
     let exporter = jobs(&db);
-    let page = exporter.until("it has counted", |p| value(p, READY).is_some()).await;
-    assert_eq!(value(&page, READY), Some(10_000.0), "{page}");
-    let capped = |state| value(&page, &format!(r#"pgwake_jobs_capped{{queue="jobs",state="{state}"}}"#));
-    assert_eq!((capped("ready"), capped("running")), (Some(1.0), Some(0.0)));
+    let capped =
+        |page: &str, state| value(page, &format!(r#"pgwake_jobs_capped{{queue="jobs",state="{state}"}}"#));
+    let page = exporter.until("the first look is over", |p| capped(p, "ready") == Some(1.0)).await;
+    assert_eq!((value(&page, READY), capped(&page, "running")), (Some(60_000.0), Some(0.0)), "{page}");
 }
 
 #[tokio::test]

@@ -70,7 +70,7 @@ fn causes_that_differ_only_at_their_end_have_different_rows() {
         jobs: 5,
         ..Cause::default()
     };
-    let causes = Causes { causes: vec![cause("401"), cause("503")], seen: 10, more: false };
+    let causes = Causes { causes: vec![cause("401"), cause("503")], seen: 10, ..Causes::default() };
     backlog.causes = Reading::exact(causes, backlog.taken_at);
     send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
     keys(&mut app, "2");
@@ -111,7 +111,8 @@ fn a_cause_shows_its_whole_error_at_every_width() {
     let error = "Traceback (most recent call last):\n  File \"pay.py\", line 7\nKeyError: 'currency'";
     let (example, example_id) = (Some(error.to_owned()), Some("77".to_owned()));
     let cause = Cause { cause: "KeyError: *".into(), jobs: 5, example, example_id, ..Cause::default() };
-    backlog.causes = Reading::exact(Causes { causes: vec![cause], seen: 5, more: false }, backlog.taken_at);
+    backlog.causes =
+        Reading::exact(Causes { causes: vec![cause], seen: 5, ..Causes::default() }, backlog.taken_at);
     send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
     let whole = ["Newest error (job 77)", "│   File \"pay.py\", line 7", "KeyError: 'currency'"];
     keys(&mut app, "f");

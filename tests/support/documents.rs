@@ -88,8 +88,8 @@ pub fn libraries() -> String {
          * **Cancelled jobs** are counted apart from failed ones. They're retried only by id, or with `job retry --all --cancelled`.\n\
          * **Blocked jobs** wait for something other than time. Run now doesn't start them.\n\
          * **Wake-ups**: pgwake counts them.\n\
-         * **Indexes**: pgwake runs no slow query on a large table. It shows `—` instead of the number, and the index that would \
-         help. Each section below lists these indexes.\n",
+         * **Indexes**: pgwake runs no slow query on a large table. It [estimates](large-tables.md) what no index \
+         gives. Each section below lists the indexes that make the figures exact.\n",
     );
     out.push_str(&evidence_table(&libraries));
     for (p, l) in &libraries {
@@ -119,7 +119,8 @@ pub fn libraries() -> String {
             out.push_str(&format!("* {limit}\n"));
         }
         if !l.index.is_empty() {
-            let indexes: BTreeSet<&String> = l.index.values().collect();
+            let of_sources = l.states.values().flatten().filter_map(|source| source.index.as_ref());
+            let indexes: BTreeSet<&String> = l.index.values().chain(of_sources).collect();
             out.push_str("\nIndexes for large tables:\n\n```sql\n");
             for index in indexes {
                 let fill = |text: String, (name, sql): (&String, &String)| {

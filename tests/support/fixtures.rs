@@ -316,6 +316,7 @@ pub fn no_backlog(second: u64) -> Backlog {
 
 pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Reading<ByType> {
     let count = |(name, jobs, edge): &(&str, u64, Option<f64>)| TypeCount {
+        is_estimate: false,
         key: format!("key of {name}"),
         job_type: clean(name),
         named_queue: None,
@@ -359,6 +360,7 @@ pub fn some_backlog(second: u64) -> Backlog {
         done
     });
     let cause = |text: &str, jobs: u64, last: i64| Cause {
+        is_estimate: false,
         retrying: 0,
         last_retry: None,
         cause: clean(text),
@@ -371,7 +373,7 @@ pub fn some_backlog(second: u64) -> Backlog {
         last: Some(at - TimeDelta::seconds(last)),
     };
     let causes = vec![cause("HTTP 500 from *", 30, 5), cause("no such customer: *", 7, 600)];
-    b.causes = Reading::exact(Causes { causes, seen: 37, more: false }, at);
+    b.causes = Reading::exact(Causes { causes, seen: 37, ..Causes::default() }, at);
     b.table = Reading::exact(
         TableFacts {
             table_bytes: 1_420_000_000,

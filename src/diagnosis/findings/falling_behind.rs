@@ -22,6 +22,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     if late.seconds.min(facts.oldest_free()) <= facts.patience(late.job_type, Some(usual)) {
         return Judged::good("no");
     }
+    if s.flow.done.is_bound() {
+        return Judged::skipped("more jobs may get done than were seen");
+    }
     let rates = facts.trend.now;
     let (Some(arrived), Some(done)) =
         (s.activity.became_due.current().copied().or(rates.arrived), rates.done)

@@ -23,6 +23,6 @@ fn judge(facts: Facts<'_>) -> Judged {
         "{of_type}{} · {} in, {} done{end}",
         facts.waiting(),
         known(facts.trend.now.arrived, &s.flow.arrived),
-        known(facts.trend.now.done, &s.flow.done)
+        facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
     ))
 }

@@ -1,8 +1,8 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
 use super::{Culprit, Facts, Judged, Lasts, finding};
-use crate::model::TypeCount;
-use crate::text::{age, count, counted};
+use crate::model::{Quality, TypeCount};
+use crate::text::{age, counted};
 
 finding!("type-waits", "one type of job waits", Warn, Lasts::Fact, needs_waiting: true);
 
@@ -29,7 +29,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprit = Culprit::Type(first.job_type.clone());
     Judged::bad(format!("{} for {waited}", first.job_type)).blaming([culprit]).because(format!(
         "{} {} wait for up to {waited} · {reason}",
-        count(first.jobs),
+        backlog.ready.value().map_or(Quality::Exact, |ready| ready.quality_of(&first.key)).count(first.jobs),
         first.job_type
     ))
 }

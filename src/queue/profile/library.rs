@@ -51,7 +51,7 @@ pub struct Library {
     pub zone: Option<String>,
     /// A column that never holds a future time. If its type or its values show the zone, that replaces `zone`.
     pub(in crate::queue) zone_by: Option<String>,
-    /// A table with up to this many rows is read even without an index.
+    /// A table with up to this many rows is read whole if it has no index, however often that takes.
     pub(in crate::queue) scan_up_to: Option<u32>,
     /// Whether to look for rows that are in none of the states.
     pub(in crate::queue) other_states: Option<bool>,
@@ -196,6 +196,8 @@ pub struct RowSource {
     pub order: Option<String>,
     /// Replaces `job.by_id`, if the rows of `from` have ids of another kind.
     pub by_id: Option<String>,
+    /// The index to suggest for this state, if it depends on `only_if`. It replaces those of `[index]`.
+    pub index: Option<String>,
     /// A condition on the catalog. Where it's false, the source is dropped.
     pub only_if: Option<String>,
 }
@@ -252,8 +254,6 @@ impl LeaseSql {
 pub(in crate::queue) const NO_TIME: &str = "null::timestamptz";
 /// Stands for the library of a table that has none.
 const APPLICATION: &str = "the application";
-/// An application's table often has no index for pgwake's figures.
-pub(in crate::queue) const APPLICATION_SCAN: u32 = 300_000;
 
 fn no_time() -> String {
     NO_TIME.to_owned()
@@ -308,11 +308,6 @@ impl Library {
 
     pub(in crate::queue) fn is_of_application(&self) -> bool {
         self.library == APPLICATION
-    }
-
-    /// The size up to which the table may be read without an index, if it's more than usual.
-    pub(in crate::queue) fn scan_limit(&self) -> Option<u32> {
-        self.scan_up_to.or(self.is_of_application().then_some(APPLICATION_SCAN))
     }
 
     pub(in crate::queue) fn shows_other_states(&self) -> bool {
@@ -372,7 +367,10 @@ impl Library {
             "cancelled" => "failed",
             _ => figure,
         };
-        self.index.get(figure).or_else(|| self.index.get(state))
+        let own = JobState::from_word(figure).or(JobState::from_word(state));
+        let of_source =
+            own.and_then(|state| self.sources(state).iter().find_map(|source| source.index.as_ref()));
+        of_source.or_else(|| self.index.get(figure)).or_else(|| self.index.get(state))
     }
 
     pub(super) fn problem(&self) -> Option<String> {

@@ -38,9 +38,9 @@ pub use layout::AttemptsCount;
 pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Conditions, Role, STATES, UNITS};
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity, unclear_clock};
-pub(in crate::queue) use library::{APPLICATION_SCAN, NO_TIME, UnknownTimes};
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
+pub(in crate::queue) use library::{NO_TIME, UnknownTimes};
 pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use sections::{BlockedSql, HistorySql};

@@ -60,20 +60,24 @@ impl ActivityStatements {
 }
 
 impl LibraryBuilder<'_> {
-    pub(super) fn activity(&self, missing: &MissingFigures) -> ActivityStatements {
+    /// `lists` builds the statements that read only the first jobs of a state.
+    pub(super) fn activity(&self, lists: &Self, missing: &MissingFigures) -> ActivityStatements {
         let mut blocked: Vec<Option<&BlockedSql>> = self.l.blocked.iter().map(Some).collect();
         if self.l.job.unclaimable.is_some() {
             blocked.push(None);
         }
         ActivityStatements {
-            history: self.history_sources(missing).into_iter().map(Arc::new).collect(),
-            held_back: blocked.into_iter().filter_map(|blocked| self.held_back(blocked, missing)).collect(),
+            history: lists.history_sources(missing).into_iter().map(Arc::new).collect(),
+            held_back: blocked
+                .into_iter()
+                .filter_map(|blocked| lists.held_back(blocked, missing))
+                .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
-            repeats: self.repeats(missing),
+            repeats: lists.repeats(missing),
             overdue: self.overdue(),
             became_due: self.became_due(missing),
             workers: self.workers(),
-            hour_without_attempts: self.last_hour(&[], missing),
+            hour_without_attempts: lists.last_hour(&[], missing),
             ages: self.ages(),
         }
     }
@@ -215,7 +219,9 @@ impl LibraryBuilder<'_> {
 
     /// Counts the ready jobs that became due within the span of a rate. $1 limit.
     fn became_due(&self, missing: &MissingFigures) -> String {
-        if missing.has(Part::Oldest) || missing.lacks_state(JobState::Ready) {
+        // With an order of its own, a source has no index on its due time.
+        let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
+        if missing.has(Part::Oldest) || missing.has(Part::Ready) || has_own_order {
             return String::new();
         }
         let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);

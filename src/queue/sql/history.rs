@@ -81,7 +81,7 @@ impl LibraryBuilder<'_> {
             _ => "coalesce(h.kind::text, h.queue::text, '')",
         };
         // Entries of other queues stay, because they show how far back the rows go.
-        let outcome = match self.queue.as_ref().filter(|_| job.queue.is_some()) {
+        let outcome = match self.only_queue().filter(|_| job.queue.is_some()) {
             Some(queue) => format!("case when h.queue::text = {queue} then h.outcome::text end"),
             None => "h.outcome::text".to_owned(),
         };

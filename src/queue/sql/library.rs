@@ -2,7 +2,7 @@
 //! listed.
 //!
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
-//! [`MissingFigures`]: they read as null, and the queue reports which index to add.
+//! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
 use super::job_actions::{group_by_type, matches_query};
 use super::{ID, NAME, Statements, Types, USUAL_PATH};
@@ -10,43 +10,57 @@ use crate::model::JobState;
 use crate::postgres::raw_text;
 use crate::queue::inspect::PAYLOAD;
 use crate::queue::missing_indexes::{MissingFigures, Part};
-use crate::queue::profile::{ActionCase, Library, Profile, RowSource};
+use crate::queue::profile::{ActionCase, Library, PausesSql, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
 
 /// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
 const UNORDERED_LEASES: i64 = 2_000;
 
+/// The limit with which an order is tried. With a large one, the planner would rather sort a table of middling size.
+const ORDER_TRIAL: i64 = 100;
+
 /// The statement's execution time so far, in seconds. It follows the count columns, so it's evaluated after them.
 const TOOK: &str = "extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took";
 
+#[derive(Clone, Copy)]
 pub(in crate::queue) struct LibraryBuilder<'a> {
     pub p: &'a Profile,
     pub l: &'a Library,
     pub types: &'a Types,
-    /// The queue to show, as a literal; `None`: all.
-    pub queue: Option<String>,
+    /// The states whose jobs are looked for only on some pages.
+    pub(super) placed: &'a [JobState],
 }
 
-impl LibraryBuilder<'_> {
-    pub(in crate::queue) fn statements(&self, missing: &MissingFigures) -> Statements {
+impl<'a> LibraryBuilder<'a> {
+    pub(in crate::queue) fn new(p: &'a Profile, l: &'a Library, types: &'a Types) -> Self {
+        Self { p, l, types, placed: &[] }
+    }
+
+    /// The queue to show, as a literal; `None`: all.
+    pub(super) fn only_queue(&self) -> Option<String> {
+        self.p.library.as_ref().and(self.p.only_queue.as_deref()).map(quote_literal)
+    }
+
+    /// `lists` builds the statements that read only the first jobs of a state.
+    pub(super) fn statements(&self, lists: &Self, missing: &MissingFigures) -> Statements {
         Statements {
             counts: self.counts(missing),
             oldest_ready: self.edge(JobState::Ready, missing.has(Part::Oldest)),
             next_scheduled: self.edge(JobState::Scheduled, missing.has(Part::Next)),
-            leases: self.leases(missing),
-            locked_rows: self.locked_rows(missing),
+            leases: lists.leases(missing),
+            locked_rows: lists.locked_rows(missing),
             change: ActionCase::ALL.map(|case| self.change(case)),
             foresee: ActionCase::ALL.map(|case| self.foresee(case)),
             matching: ActionCase::ALL.map(|case| self.matching(case, missing)),
             match_given_up: self.match_given_up(missing),
             find_to_change: self.find_to_change(),
             claimable: self.claimable(missing),
-            by_type: JobState::ALL.map(|state| self.by_type(state, missing)),
-            causes: self.causes(missing),
+            by_type: JobState::ALL.map(|state| lists.by_type(state, missing)),
+            causes: lists.causes(missing),
             job_log: self.job_log(),
             later_types: self.later_types(),
-            jobs: self.jobs(missing, false),
-            search_payloads: self.jobs(missing, true),
+            jobs: lists.jobs(missing, false),
+            search_payloads: lists.jobs(missing, true),
             first_of_type: self.first_of_type(missing),
             job_lockers: self.job_lockers(),
             ahead: self.ahead(),
@@ -66,8 +80,9 @@ impl LibraryBuilder<'_> {
             (Part::Running, count(JobState::Running)),
             (Part::Failed, count(JobState::Failed)),
             (Part::Expired, self.expired()),
-            (Part::Oldest, self.edge(JobState::Ready, false)),
-            (Part::Next, self.edge(JobState::Scheduled, false)),
+            // Infinite times are rare, but skipping them would look like a filter that drops most rows.
+            (Part::Oldest, self.firsts(JobState::Ready, false)),
+            (Part::Next, self.firsts(JobState::Scheduled, false)),
             (Part::Leases, self.leases(&all)),
         ];
         let optional = OPTIONAL.into_iter().filter(|(_, state)| !self.l.sources(*state).is_empty());
@@ -75,7 +90,7 @@ impl LibraryBuilder<'_> {
         out.extend(ORDERED.map(|(figure, state)| {
             let unioned = self.select_each(state, "\nunion all\n", |source| {
                 let order = self.order_by(source, state, &all);
-                format!("(select {} from {}{order} limit $1)", self.id(), self.rows(source))
+                format!("(select {} from {}{order} limit {ORDER_TRIAL})", self.id(), self.rows(source))
             });
             (figure, unioned)
         }));
@@ -100,14 +115,17 @@ impl LibraryBuilder<'_> {
     /// The condition for the source's rows, limited to the chosen queue.
     pub(super) fn is(&self, source: &RowSource) -> String {
         let condition = format!("({})", source.condition);
-        match (&self.queue, &self.l.job.queue) {
+        match (self.only_queue(), &self.l.job.queue) {
             (Some(queue), Some(of)) => format!("{condition} and ({of})::text = {queue}"),
             _ => condition,
         }
     }
 
     pub(super) fn rows(&self, source: &RowSource) -> String {
-        format!("{} where {}", self.from(source), self.is(source))
+        match self.placed.iter().find(|state| self.l.sources(**state).contains(source)) {
+            Some(state) => self.rows_on_pages(*state, source),
+            None => format!("{} where {}", self.from(source), self.is(source)),
+        }
     }
 
     /// Condition that skips jobs before a [`crate::queue::ReadFrom`] mark. Only plain tables use marks. The condition
@@ -226,7 +244,13 @@ impl LibraryBuilder<'_> {
 
     fn count_if(&self, state: JobState, also: &str) -> String {
         self.select_each(state, " + ", |source| {
-            format!("(select count(*) from (select 1 from {}{also} limit $1) capped)", self.rows(source))
+            // The order makes the planner take the index that has only these jobs.
+            let order = source.order.as_ref().filter(|_| state == JobState::Ready);
+            let order = order.map_or_else(String::new, |order| format!(" order by {order}"));
+            format!(
+                "(select count(*) from (select 1 from {}{also}{order} limit $1) capped)",
+                self.rows(source)
+            )
         })
     }
 
@@ -274,14 +298,7 @@ impl LibraryBuilder<'_> {
         if self.l.sources(state).is_empty() || lacking {
             return format!("select null::float8, {TOOK}");
         }
-        let firsts = self.select_each(state, "\nunion all ", |source| {
-            let (rows, due) = (self.rows(source), self.due(source));
-            let from_mark =
-                if state == JobState::Ready { self.since_mark(&due, "$1") } else { String::new() };
-            format!(
-                "(select {due} as due from {rows}{from_mark} and isfinite({due}) order by {due} limit 1)"
-            )
-        });
+        let firsts = self.firsts(state, true);
         let now = self.l.now();
         let interval =
             if state == JobState::Ready { format!("{now} - due") } else { format!("due - {now}") };
@@ -290,10 +307,27 @@ impl LibraryBuilder<'_> {
         )
     }
 
+    /// The first due time of each source of a state. $1 mark for ready jobs.
+    fn firsts(&self, state: JobState, skips_infinite: bool) -> String {
+        self.select_each(state, "\nunion all ", |source| {
+            let (rows, due) = (self.rows(source), self.due(source));
+            let from_mark =
+                if state == JobState::Ready { self.since_mark(&due, "$1") } else { String::new() };
+            let order = source.order.as_ref().unwrap_or(&due);
+            let is_finite = if skips_infinite && source.order.is_none() {
+                format!(" and isfinite({due})")
+            } else {
+                String::new()
+            };
+            format!("(select {due} as due from {rows}{from_mark}{is_finite} order by {order} limit 1)")
+        })
+    }
+
     /// $1 limit, $2 mark.
     fn leases(&self, missing: &MissingFigures) -> String {
         const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries)";
-        if missing.has(Part::Leases) || !self.p.shows_leases() {
+        let is_placed = self.placed.contains(&JobState::Running);
+        if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
             return String::new();
         }
         let lease = format!(
@@ -339,16 +373,8 @@ impl LibraryBuilder<'_> {
             return String::new();
         }
         let rows = self.select_each(state, "\nunion all\n", |source| {
-            let due = self.due(source);
-            let edge = match state {
-                JobState::Ready => {
-                    format!(
-                        "case when isfinite({due}) then extract(epoch from {} - {due})::float8 end",
-                        self.l.now()
-                    )
-                }
-                _ => "null::float8".to_owned(),
-            };
+            let edge =
+                if state == JobState::Ready { self.waited(source) } else { "null::float8".to_owned() };
             format!(
                 "(select {} as kind, {} as queue, {edge} as edge from {}{} limit $1)",
                 self.kind(),
@@ -360,13 +386,22 @@ impl LibraryBuilder<'_> {
         group_by_type(self.types, &format!("select * from (\n{rows}\n) r limit $1"), "")
     }
 
+    /// Seconds since a ready job became due.
+    pub(super) fn waited(&self, source: &RowSource) -> String {
+        let (due, now) = (self.due(source), self.l.now());
+        format!("case when isfinite({due}) then extract(epoch from {now} - {due})::float8 end")
+    }
+
     /// ` order by …`, or an empty string if no index provides that order.
     pub(super) fn order_by(&self, source: &RowSource, state: JobState, missing: &MissingFigures) -> String {
-        if ORDERED.iter().any(|(figure, of)| *of == state && missing.has(*figure)) {
+        let lacks_order = ORDERED.iter().any(|(figure, of)| *of == state && missing.has(*figure));
+        if lacks_order && !self.placed.contains(&state) {
             return String::new();
         }
         match state {
-            JobState::Ready | JobState::Scheduled => format!(" order by {}", self.due(source)),
+            JobState::Ready | JobState::Scheduled => {
+                format!(" order by {}", source.order.clone().unwrap_or_else(|| self.due(source)))
+            }
             JobState::Running => {
                 self.l.lease.order.as_ref().map_or_else(String::new, |o| format!(" order by {o}"))
             }
@@ -468,12 +503,8 @@ impl LibraryBuilder<'_> {
         format!("{} limit 1", firsts.collect::<Vec<_>>().join("\nunion all\n"))
     }
 
-    /// $1 limit of rows to read. Counts ready jobs that aren't paused, and finds the age of the oldest. The last column
-    /// says whether there are more ready jobs than were read.
-    fn claimable(&self, missing: &MissingFigures) -> String {
-        let Some(pauses) = self.l.pauses.as_ref().filter(|_| !missing.lacks_state(JobState::Ready)) else {
-            return String::new();
-        };
+    /// The condition that a job is paused.
+    pub(super) fn is_paused(&self, pauses: &PausesSql) -> String {
         let is_in = |name: String, list: &str| {
             format!("{name} = any (array(select p.name::text from ({list}) p(name)))")
         };
@@ -482,6 +513,20 @@ impl LibraryBuilder<'_> {
         if let Some(kinds) = &pauses.kinds {
             is_paused += &format!(" or {}", is_in(self.kind_alone(), kinds));
         }
+        if self.p.library.is_none() {
+            // In pgwake's own tables, the empty type stands for all.
+            is_paused += &format!(" or {}", is_in("''".to_owned(), &pauses.list));
+        }
+        is_paused
+    }
+
+    /// $1 limit of rows to read. Counts ready jobs that aren't paused, and finds the age of the oldest. The last column
+    /// says whether there are more ready jobs than were read.
+    fn claimable(&self, missing: &MissingFigures) -> String {
+        let Some(pauses) = self.l.pauses.as_ref().filter(|_| !missing.has(Part::Ready)) else {
+            return String::new();
+        };
+        let is_paused = self.is_paused(pauses);
         let rows = self.select_each(JobState::Ready, "\nunion all\n", |source| {
             let (due, rows) = (self.due(source), self.rows(source));
             let order = self.order_by(source, JobState::Ready, missing);

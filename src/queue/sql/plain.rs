@@ -7,7 +7,7 @@ use super::due_rows::{DUE_NOW, Listed, Params, nested};
 use super::library::lockers_of;
 use super::{Builder, MAX_ATTEMPTS};
 use crate::model::{JobAction, JobState};
-use crate::queue::profile::{APPLICATION_SCAN, ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
+use crate::queue::profile::{ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
 use crate::text::{clean, quote_ident, quote_literal};
 
 /// Number of characters of the previous error that are kept when an operator gives up on a job.
@@ -41,7 +41,6 @@ impl Builder<'_> {
         Library {
             other_states: Some(is_foreign),
             known_rows: Some(self.has_known_word()),
-            scan_up_to: is_foreign.then_some(APPLICATION_SCAN),
             index: if is_foreign { Library::one_index(&index) } else { BTreeMap::new() },
             job: JobSql {
                 by_id: format!("{id} = {JOB_ID}::{}", self.types.id),

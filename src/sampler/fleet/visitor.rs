@@ -19,6 +19,7 @@ use crate::sampler::known::{Known, limit_passes};
 use crate::sampler::server_figures;
 use crate::sampler::setup::Setup;
 use crate::sampler::slow::read_for_findings;
+use crate::sampler::survey::Census;
 use crate::sampler::unknown_tables::find_tables;
 
 /// The queues are opened again after about this long, even if the catalog seems the same.
@@ -48,6 +49,7 @@ struct Visitor<'a> {
     left_out: Vec<String>,
     histories: Histories,
     rewinds: Rewinds,
+    census: Census,
     activity: ActivityWatch,
     passes: u64,
     had_waiting: bool,
@@ -135,7 +137,10 @@ impl Reader for Visitor<'_> {
 impl<'a> Visitor<'a> {
     fn new(shared: &'a Shared<'a>, gate: &'a Gate, profiles: &'a [Profile], conninfo: Conninfo) -> Self {
         let fleet = shared.setup;
-        let sampling = Sampling { interval: fleet.settings.interval, ..fleet.sampling };
+        let longest_sweep = Some(
+            fleet.sampling.longest_sweep.unwrap_or(Duration::MAX).min(fleet.sampling.probe_timeout * 2),
+        );
+        let sampling = Sampling { interval: fleet.settings.interval, longest_sweep, ..fleet.sampling };
         Self {
             shared,
             gate,
@@ -146,6 +151,7 @@ impl<'a> Visitor<'a> {
             left_out: Vec::new(),
             histories: Histories::default(),
             rewinds: Rewinds::default(),
+            census: Census::default(),
             activity: ActivityWatch::default(),
             passes: 0,
             had_waiting: false,
@@ -170,7 +176,7 @@ impl<'a> Visitor<'a> {
             session.forget_approvals();
         }
         if is_same_place == Some(false) {
-            (self.histories, self.rewinds, self.activity) = Default::default();
+            (self.histories, self.rewinds, self.activity, self.census) = Default::default();
         }
         if let Some(known) = &mut self.known {
             known.read_only_default = read_only.ok();
@@ -201,6 +207,7 @@ impl<'a> Visitor<'a> {
         known.queues.iter_mut().for_each(|queue| self.share(queue));
         self.histories.retain(|name, _| known.queues.iter().any(|queue| queue.name() == name));
         self.activity.forget_plans();
+        self.census.surveys.forget_queues();
         self.left_out = session.left_out();
         self.left_out.extend(describe_unlisted(known.server.unlisted));
         self.left_out.append(&mut known.release_warnings);
@@ -237,6 +244,7 @@ impl<'a> Visitor<'a> {
         let pass = Pass {
             sampling,
             thresholds,
+            surveys: &self.census.surveys,
             number: self.passes,
             is_one_of_many,
             checks_history: false,
@@ -247,7 +255,8 @@ impl<'a> Visitor<'a> {
         let (mut samples, is_standby) = Box::pin(run).await?;
         let limits = &self.shared.setup.limits;
         let context = Context { session, sampling, limits, is_standby, is_one_of_many, is_unseen: true };
-        Box::pin(self.activity.complete(context, queues, &mut samples)).await;
+        let queues: Vec<Queue> = queues.iter().map(|queue| self.census.surveys.queue(queue)).collect();
+        Box::pin(self.activity.complete(context, &queues, &mut samples)).await;
         note_dead_holders(&mut self.histories, &samples, thresholds);
         for sample in &mut samples {
             sample.cost.effective_ms = sample.cost.interval_ms;
@@ -258,9 +267,13 @@ impl<'a> Visitor<'a> {
     }
 
     async fn read_waiting(&self, session: &Session, queues: &[Queue], samples: &[Sample]) -> Vec<Backlog> {
-        let limit = self.setup.sampling.by_type;
+        let sampling = &self.setup.sampling;
         let is_due = |sample: &Sample| has_waiting(sample) || !sample.vitals.oldest_ready.is_current();
         let waiting = queues.iter().zip(samples).filter(|(_, sample)| is_due(sample));
-        join_all(waiting.map(|(queue, sample)| read_for_findings(session, queue, sample, limit))).await
+        join_all(
+            waiting
+                .map(|(queue, sample)| read_for_findings(session, queue, sample, sampling, &self.census)),
+        )
+        .await
     }
 }

@@ -3,10 +3,11 @@
 use super::page::Page;
 use super::{events, workers};
 use crate::diagnosis::Culprit;
-use crate::model::{Backlog, Cause, JobRow, JobState, Percentiles};
+use crate::model::{Backlog, Cause, JobRow, JobState, Percentiles, Quality};
 use crate::text::{age, ago, attempts, count, counted, fit_apart, millis, pad_left};
 use crate::tui::screens::jobs::state_cell;
 use crate::tui::state::lists::{COUNTED, TypeLine};
+use crate::tui::widgets::reading::cause_jobs;
 use crate::tui::widgets::rows::field;
 use crate::tui::{Role, Ui};
 
@@ -40,7 +41,7 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     let cells = page.cells.saturating_sub(7);
     page.list("Errors of this type only", own.clone(), 8, |cause| {
         let text = fit_apart(&cause.cause, all.iter().map(|other| other.cause.as_str()), cells);
-        let jobs = pad_left(&count(cause.all_jobs()), 6);
+        let jobs = pad_left(&cause_jobs(ui, cause), 6);
         vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
     });
     workers::list_leases(page, "Running now", |lease| lease.job_type == name, |lease| &lease.holder);
@@ -59,6 +60,9 @@ fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64
     };
     let mut text = match jobs {
         None if found.may_miss_types() => format!("unknown: counting stopped at {}", count(found.seen)),
+        Some(jobs) if found.quality_of(&line.key) == Quality::Estimate => {
+            Quality::Estimate.counted(jobs, "job")
+        }
         Some(jobs) if found.more => format!("at least {}", counted(jobs, "job")),
         _ => counted(jobs.unwrap_or(0), "job"),
     };

@@ -12,7 +12,9 @@ use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::Row;
 use crate::tui::state::{JobsView, Screen};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::reading::{empty_list, format_cap, format_reading, title_note, whole_seconds};
+use crate::tui::widgets::reading::{
+    cause_jobs, empty_list, format_cap, format_reading, title_note, whole_seconds,
+};
 use crate::tui::{Role, Ui};
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
@@ -58,7 +60,11 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     pieces.extend(filter_title(ui, List::Types));
     let Some(b) = ui.app.backlog() else { return pieces };
     if let Some(looked) = b.ready.value().filter(|l| l.more) {
-        let text = format!(" · oldest {} ready jobs only", format_cap(looked.seen));
+        let text = if looked.types.iter().any(|of| of.is_estimate) {
+            " · ready jobs by a sample".to_owned()
+        } else {
+            format!(" · oldest {} ready jobs only", format_cap(looked.seen))
+        };
         pieces.push(ui.piece(text, Role::Accent));
     }
     if let Some((seconds, is_old)) = backlog_age(ui) {
@@ -122,14 +128,14 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         if found.is_none() && counted.may_miss_types() {
             return grid::right_cell(ui, "?", cells, Role::Unknown);
         }
-        let mark = if counted.more && found.is_some() { "≥" } else { "" };
+        let quality = if found.is_some() { counted.quality_of(&line.key) } else { Quality::Exact };
         let n = found.unwrap_or(0);
         let role = match (n, reading.is_current()) {
             (0, _) | (_, false) => Role::Dim,
             _ if state == JobState::Failed && !is_old => Role::Warn,
             _ => role,
         };
-        grid::right_cell(ui, &format!("{mark}{}", count(n)), cells, role)
+        grid::right_cell(ui, &quality.count(n), cells, role)
     };
     let time = |ms: Option<f64>, cells: usize| {
         grid::right_cell(ui, &millis(ms), cells, if ms.is_some() { role } else { Role::Unknown })
@@ -192,7 +198,9 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(failed) =
         ui.app.sample().map(|s| &s.counts.failed).filter(|failed| failed.value().is_some())
     {
-        let jobs = format_reading(ui, failed, |n| counted(*n, "job"));
+        let jobs = format_reading(ui, failed, |n| {
+            format!("{} job{}", failed.quality().digits(*n), if *n == 1 { "" } else { "s" })
+        });
         let how = if failed.value() == Some(&0) { "" } else { " for good" };
         title.push(ui.piece(format!(" · {}{how}", jobs.value), jobs.role));
     }
@@ -208,7 +216,11 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     let causes = ui.app.backlog().map(|b| &b.causes);
     if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.more) {
-        let text = format!(" · newest {} failed jobs only", format_cap(found.seen));
+        let text = if found.total.is_current() {
+            " · by a sample".to_owned()
+        } else {
+            format!(" · newest {} failed jobs only", format_cap(found.seen))
+        };
         title.push(ui.piece(text, Role::Accent));
     }
     title.extend(causes.filter(|c| c.value().is_some() && !c.is_current()).and_then(|c| title_note(ui, c)));
@@ -236,7 +248,7 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<P
     };
     let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
     vec![
-        grid::right_cell(ui, &count(cause.all_jobs()), w[0], Role::Warn),
+        grid::right_cell(ui, &cause_jobs(ui, cause), w[0], Role::Warn),
         vec![ui.piece(fit_apart(text, all.iter().map(|other| other.cause.as_str()), w[1]), Role::Text)],
         grid::text_cell(ui, &types, w[2], Role::Text),
         vec![ui.piece(since, Role::Dim)],

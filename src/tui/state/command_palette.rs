@@ -4,7 +4,6 @@ use super::outcome::Outcome;
 use super::{App, Dialog, MAX_FILTER_CHARS, QueueState};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::is_server_wide;
-use crate::model::Quality;
 use crate::tui::state::outcome::Item;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -198,7 +197,7 @@ fn queue_entry(app: &App, at: usize, queue: &QueueState) -> Entry {
     let alert = queue.alerts.firing().into_iter().find(|alert| !is_server_wide(alert));
     let alert = alert.map(|alert| format!("alert: {}", alert.title));
     let ready = queue.sample.as_ref().and_then(|(s, _)| {
-        let more = if s.counts.ready.quality() == Quality::AtLeast { "≥" } else { "" };
+        let more = s.counts.ready.quality().mark();
         s.counts.ready.current().map(|n| format!("{more}{} ready", crate::text::count(*n)))
     });
     let help: Vec<String> =

@@ -54,13 +54,14 @@ pub(in crate::tui) fn draw_waiting(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(s) = ui.app.sample() {
         let ready = format_reading(ui, &s.counts.ready, format_count(&s.counts.ready));
         title.push(ui.piece(format!(" · {}", ready.value), ready.role));
-        let scheduled =
-            s.counts.scheduled.value().filter(|n| **n > 0).map(|n| format!("{} scheduled", count(*n)));
+        let scheduled = s.counts.scheduled.value().filter(|n| **n > 0);
+        let scheduled = scheduled.map(|n| format!("{} scheduled", s.counts.scheduled.quality().count(*n)));
         let blocked = s.counts.blocked.as_ref().filter(|jobs| jobs.value().is_some_and(|n| *n > 0));
         let blocked =
             blocked.map(|jobs| format!("{} blocked", format_reading(ui, jobs, format_count(jobs)).value));
+        let mark = s.vitals.oldest_ready.quality().mark();
         let oldest =
-            s.vitals.oldest_ready.current().copied().flatten().map(|s| format!("oldest {}", age(s)));
+            s.vitals.oldest_ready.current().copied().flatten().map(|s| format!("oldest {mark}{}", age(s)));
         let types = ui.app.types().into_iter().filter(|line| ui.app.pause_of(&line.job_type).is_some());
         let paused: u64 = types.filter_map(|line| line.jobs[0]).sum();
         let paused = (paused > 0).then(|| format!("{} paused", count(paused)));

@@ -1,6 +1,6 @@
 //! A reading as text: the value and its quality, or why there is none.
 
-use crate::model::{Quality, Reading, Sample};
+use crate::model::{Cause, Quality, Reading, Sample};
 use crate::text::{age, count};
 use crate::tui::paint::Piece;
 use crate::tui::{Role, Ui};
@@ -48,8 +48,14 @@ pub(in crate::tui) fn format_reading<T>(
 
 /// Returns a formatter for counts. A count that stopped at a round limit is abbreviated, as in `10k`.
 pub(in crate::tui) fn format_count(reading: &Reading<u64>) -> impl Fn(&u64) -> String {
-    let capped = reading.quality() == Quality::AtLeast;
-    move |n| if capped { format_cap(*n) } else { count(*n) }
+    let quality = reading.quality();
+    move |n| if quality == Quality::AtLeast { format_cap(*n) } else { quality.digits(*n) }
+}
+
+/// The number of jobs with this cause, with its quality.
+pub(in crate::tui) fn cause_jobs(ui: Ui<'_>, cause: &Cause) -> String {
+    let all = ui.app.backlog().and_then(|backlog| backlog.causes.value());
+    all.map_or(Quality::Exact, |all| all.quality_of(cause)).count(cause.all_jobs())
 }
 
 /// `10k`, `500`: the number at which a count stopped.

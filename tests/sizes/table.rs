@@ -1,0 +1,133 @@
+//! A queue table from `tables/`, which can be filled to any size, and what pgwake's commands say about it.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use tokio_postgres::Client;
+
+use crate::program::{self, Ran};
+use crate::support::queue::{ask, migrate_in, run};
+use crate::support::{Db, database};
+
+/// Counting stops here, so that small tables show what large ones do.
+pub const CAP: u64 = 500;
+/// With more rows than this, a statement that lacks an index isn't run.
+pub const SMALL: u64 = 20_000;
+
+/// How much of the table pgwake may read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    /// All of it, at the first look.
+    Whole,
+    /// The first look ends long before the table does, as it does with many millions of rows.
+    Part,
+}
+
+pub struct Table {
+    pub db: Db,
+    pub client: Client,
+    args: Vec<String>,
+    /// What pgwake calls the kinds `mail` and `report`. Empty if the table has no types.
+    pub types: Vec<String>,
+}
+
+fn header<'a>(sql: &'a str, name: &str) -> Option<&'a str> {
+    sql.lines().find_map(|line| line.strip_prefix(&format!("-- {name}: ")))
+}
+
+/// Runs a file, after the one whose tables it builds on.
+async fn load(db: &Db, client: &Client, file: &Path) {
+    let sql = std::fs::read_to_string(file).unwrap_or_else(|e| panic!("{}: {e}", file.display()));
+    match header(&sql, "tables") {
+        Some("migrate") => migrate_in(db).await,
+        Some(other) => Box::pin(load(db, client, &file.with_file_name(other))).await,
+        None => {}
+    }
+    run(client, &sql).await;
+}
+
+impl Table {
+    pub async fn of(name: &str) -> Self {
+        let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/sizes/tables/{name}.sql"));
+        let db = database().await;
+        let client = db.connect().await;
+        run(&client, "set timezone = 'UTC'").await;
+        load(&db, &client, &file).await;
+        let sql = std::fs::read_to_string(&file).unwrap();
+        let words = |name| header(&sql, name).unwrap().split(' ').map(str::to_owned).collect::<Vec<_>>();
+        let types = words("types").into_iter().filter(|word| word != "none").collect();
+        Self { db, client, args: words("args"), types }
+    }
+
+    /// Whether the table has jobs in this state.
+    pub async fn has(&self, state: &str) -> bool {
+        ask(&self.client, &format!("select 1 from pg_proc where proname = 'add_{state}'")).await.is_some()
+    }
+
+    /// Adds jobs in a state, with the further arguments of its function.
+    pub async fn add(&self, state: &str, jobs: u64, more: &str) {
+        self.sql(&format!("select public.add_{state}({jobs}, {more})")).await;
+    }
+
+    pub async fn add_late(&self, jobs: u64, kind: &str) {
+        self.add("ready", jobs, &format!("'{kind}', '40 min'")).await;
+    }
+
+    pub async fn sql(&self, sql: &str) {
+        run(&self.client, sql).await;
+        // Its last statement would make this session look like a worker's.
+        run(&self.client, "select 1").await;
+    }
+
+    pub fn args(&self, reach: Reach, command: &[&str]) -> Vec<String> {
+        let pages = if reach == Reach::Whole { 300 } else { 1 };
+        let config = program::home().join(format!("{}-{pages}.toml", self.db.name));
+        std::fs::create_dir_all(program::home()).unwrap();
+        let settings = format!(
+            "[sampling]\ncap = {CAP}\nby_type = {CAP}\npages = {pages}\nprobe_timeout = '5s'\nbudget = 0.25\n"
+        );
+        if !config.exists() {
+            let unfinished = tempfile::NamedTempFile::new_in(program::home()).unwrap();
+            std::fs::write(&unfinished, settings).unwrap();
+            unfinished.persist(&config).unwrap();
+        }
+        let patience: &[&str] = if command[0] == "check" { &["-t", "200s"] } else { &[] };
+        let own = ["--config", config.to_str().unwrap(), "-d", self.db.conninfo()];
+        let all = command.iter().chain(patience).chain(&own).map(|arg| (*arg).to_owned());
+        all.chain(self.args.iter().cloned()).collect()
+    }
+
+    pub fn run(&self, reach: Reach, command: &[&str]) -> Ran {
+        self.run_all(&[(reach, command)]).remove(0)
+    }
+
+    /// Runs commands side by side, because each mostly waits.
+    pub fn run_all(&self, commands: &[(Reach, &[&str])]) -> Vec<Ran> {
+        let all: Vec<Vec<String>> =
+            commands.iter().map(|(reach, command)| self.args(*reach, command)).collect();
+        let run = |args: &Vec<String>| {
+            program::run(&args.iter().map(String::as_str).collect::<Vec<_>>(), &[], "")
+        };
+        std::thread::scope(|scope| {
+            let running: Vec<_> = all.iter().map(|args| scope.spawn(move || run(args))).collect();
+            running.into_iter().map(|thread| thread.join().unwrap()).collect()
+        })
+    }
+}
+
+pub fn json(ran: &Ran) -> Value {
+    serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {ran:?}"))
+}
+
+/// Asserts that a value is what its quality promises.
+#[track_caller]
+pub fn assert_keeps_promise(value: &Value, quality: &Value, truth: u64, what: &str) {
+    let is_kept = match (quality.as_str(), value.as_u64()) {
+        (Some("exact"), Some(jobs)) => jobs == truth,
+        (Some("estimate"), Some(jobs)) => jobs.abs_diff(truth) * 5 <= truth,
+        (Some("at_least"), Some(jobs)) => jobs <= truth,
+        (Some("unknown"), None) => true,
+        _ => false,
+    };
+    assert!(is_kept, "{what} is {truth}, but pgwake says {value} ({quality})");
+}
