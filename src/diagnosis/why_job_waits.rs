@@ -147,10 +147,8 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
                 Some(Death::Silent) => format!("{}, its lease", Death::Silent.describe(holder)),
                 _ => format!("the lease of {holder}"),
             };
-            let why = because(
-                "lease-expired",
-                format!("{lease} expired {}, and {}", ago(-left), facts.about_rescue()),
-            );
+            let text = format!("{lease} expired {}, and {}", ago(-left), facts.about_rescue());
+            let why = because("lease-expired", facts.sample.ways.with_lease_assumption(text));
             if facts.rescuer() == Some(Rescuer::Claim) { why } else { why.helps(JobAction::Release) }
         }
         (left, Some(death)) => {

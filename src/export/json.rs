@@ -227,6 +227,7 @@ pub fn lease(queue: &str, l: &Lease, s: &Sample) -> Value {
         "token": l.token,
         "expires": l.expires,
         "expired": l.is_expired(s.taken_at),
+        "end_is_assumed": s.ways.lease_assumption.is_some(),
         "attempts": l.attempts,
         "max_attempts": l.max_attempts,
         "expiries": l.expiries,

@@ -181,6 +181,9 @@ pub fn leases(samples: &[Sample]) -> String {
                 fit(&attempt, 7)
             );
         }
+        if let Some(assumption) = &s.ways.lease_assumption {
+            let _ = writeln!(out, "{}: {assumption}", s.queue);
+        }
     }
     out
 }

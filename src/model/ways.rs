@@ -18,6 +18,9 @@ pub struct Ways {
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_lease_ends: bool,
+    /// A sentence for the user, if leases end after a time that the database doesn't hold and that nobody has set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease_assumption: Option<String>,
     /// Whether it doesn't say when a job became due.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_due_times: bool,
@@ -36,6 +39,14 @@ impl Ways {
     /// Whether a lease lasts only as long as its worker sends heartbeats.
     pub(crate) fn leases_follow_heartbeats(&self) -> bool {
         self.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat)
+    }
+
+    /// `text`, followed by what is assumed about the ends of leases.
+    pub(crate) fn with_lease_assumption(&self, text: String) -> String {
+        match &self.lease_assumption {
+            Some(assumption) => format!("{text} · {assumption}"),
+            None => text,
+        }
     }
 
     /// The first value that's set for this type, its named queue or the whole queue.
@@ -59,6 +70,9 @@ pub struct Rescue {
     pub name: Option<String>,
     /// Seconds until a lease counts as expired, if the table doesn't say. It's `{rescue_after}` in the profile's SQL.
     pub after: Option<u64>,
+    /// Where `after` comes from, if the application may have another value: `the default of retry_after`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assumed: Option<String>,
     /// Whether the lease follows a heartbeat, so that an expired one proves that its worker has stopped.
     #[serde(default)]
     pub heartbeat: bool,

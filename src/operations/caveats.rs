@@ -21,6 +21,12 @@ pub(super) fn late_result(queue: &Queue, action: JobAction) -> Option<String> {
     own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
 }
 
+/// Says that the leases to be released may only seem expired. Those that the user has confirmed as live need no note.
+pub(super) fn lease_assumption(queue: &Queue, action: JobAction, preview: &Preview) -> Option<String> {
+    let goes_by_expiry = action == JobAction::Release && preview.typed_confirmation.is_none();
+    queue.profile().lease_assumption().filter(|_| goes_by_expiry)
+}
+
 /// A warning unless every statement for these jobs was run beside the library's own operation.
 pub(super) fn comparison(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -> Option<String> {
     let library = queue.profile().library_name()?;

@@ -42,6 +42,11 @@ impl Operator {
             caveats::add_exceptions(session, queue, &mut preview, action, which).await?;
             let warning = caveats::comparison(queue, action, &preview.jobs);
             preview.warnings.extend(warning);
+            if let Some(assumption) = caveats::lease_assumption(queue, action, &preview) {
+                preview
+                    .warnings
+                    .insert(0, format!("The worker may still be running, because {assumption}."));
+            }
         }
         Ok(preview)
     }
@@ -94,6 +99,11 @@ impl Operator {
         }
         if let Some(left_out) = &preview.left_out {
             text += &format!("; {left_out}");
+        }
+        if let Some(assumption) =
+            caveats::lease_assumption(queue, action, preview).filter(|_| tally.done > 0)
+        {
+            text += &format!("; {assumption}");
         }
         Ok((tally.done == preview.jobs.len() as u64, text))
     }

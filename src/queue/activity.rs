@@ -35,6 +35,7 @@ impl Queue {
             }),
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
             lacks_lease_ends: library.lease.until == NO_TIME,
+            lease_assumption: self.profile().lease_assumption(),
             lacks_due_times: self.lacks_due_times(),
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
             limits: Vec::new(),

@@ -138,7 +138,13 @@ pub(super) async fn find_library_table(
 ) -> Result<Option<Profile>, Error> {
     let mut profiles = all_builtin();
     profiles.retain(|profile| profile.schema.is_empty() || profile.schema == schema);
-    profiles.iter_mut().for_each(|profile| profile.schema = schema.to_owned());
+    for profile in &mut profiles {
+        profile.schema = schema.to_owned();
+        // An application may give such a library's tables any names.
+        if profile.library.as_ref().is_some_and(|library| library.partner.is_some()) {
+            profile.table = table.to_owned();
+        }
+    }
     let listing = Listing { tables: list_tables(session, &profiles).await?.0, ..Listing::default() };
     Ok(listing
         .library_tables(&profiles)

@@ -35,6 +35,7 @@ mod old_jobs;
 mod open;
 mod other_states;
 mod page_reads;
+mod partner;
 mod pauses;
 mod places;
 mod postponed;

@@ -11,6 +11,7 @@ use tokio_postgres::types::Type;
 use super::complete::complete;
 use super::listing::find_library_table;
 use super::missing_indexes::{MissingFigures, find_missing};
+use super::partner::PartnerFinder;
 use super::pauses::find_pauses;
 use super::profile::{Library, Profile};
 use super::recognize::Draft;
@@ -217,13 +218,14 @@ impl Extras {
 struct Batch {
     relations: Vec<String>,
     extras: OnceCell<Extras>,
+    partners: PartnerFinder,
     is_one_of_many: bool,
 }
 
 impl Batch {
     fn new(profiles: &[Profile], is_one_of_many: bool) -> Self {
         let relations = profiles.iter().map(Profile::relation).collect();
-        Self { relations, extras: OnceCell::new(), is_one_of_many }
+        Self { relations, extras: OnceCell::new(), partners: PartnerFinder::default(), is_one_of_many }
     }
 }
 
@@ -262,6 +264,7 @@ impl Queue {
         );
         trusted?;
         let extras = extras?;
+        Box::pin(batch.partners.fill_in(session, &mut profile)).await?;
         let has_zoneless_times = table.types.iter().any(|name| name == "timestamp without time zone");
         let completed = Box::pin(complete(session, &mut profile, has_zoneless_times)).await?;
         if let Some(library) = &mut profile.library {

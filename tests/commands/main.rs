@@ -11,6 +11,7 @@ mod program;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod assumed_leases;
 mod cancelled;
 mod choosing_queues;
 mod cli;
@@ -34,6 +35,7 @@ mod library_scene;
 mod library_verdicts;
 mod own_profiles;
 mod own_table;
+mod partner_tables;
 mod pauses;
 mod profile;
 mod roles;

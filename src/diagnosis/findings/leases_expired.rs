@@ -28,7 +28,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
-        return Judged::bad(figure).blaming(culprits).because(detail);
+        return Judged::bad(figure).blaming(culprits).because(s.ways.with_lease_assumption(detail));
     }
     let holders = s.holders.current().into_iter().flatten();
     let holder = holders.filter(|h| h.expired > 0).max_by_key(|h| h.expired);
@@ -37,8 +37,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(at) => format!(" · {} was last seen {}", h.name, ago((s.taken_at - at).as_seconds_f64())),
         None => format!(" · {} doesn't report", h.name),
     });
-    Judged::bad(figure.clone()).blaming(named.into_iter().chain(culprits)).because(format!(
-        "{figure}, the first expired {}, and no worker has claimed its job{holder}",
-        ago(overdue)
-    ))
+    let detail =
+        format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
+    Judged::bad(figure).blaming(named.into_iter().chain(culprits)).because(s.ways.with_lease_assumption(detail))
 }

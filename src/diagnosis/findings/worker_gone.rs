@@ -33,9 +33,8 @@ fn judge(facts: Facts<'_>) -> Judged {
         format!("its {jobs}")
     };
     let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
-    Judged::bad(jobs)
-        .blaming(culprits)
-        .because(format!("{}, and {whose} can't run {until}{others}", death.describe(name)))
+    let detail = format!("{}, and {whose} can't run {until}{others}", death.describe(name));
+    Judged::bad(jobs).blaming(culprits).because(s.ways.with_lease_assumption(detail))
 }
 
 /// The leases of each worker that is gone. Those of paused jobs hurt nobody.

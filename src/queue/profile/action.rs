@@ -144,6 +144,11 @@ impl Library {
         }
     }
 
+    pub(super) fn actions_mut(&mut self) -> impl Iterator<Item = &mut ActionSql> {
+        let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
+        sections.into_iter().chain(&mut self.retry_cancelled).chain(&mut self.give_up_blocked)
+    }
+
     /// The sources of the rows that a case applies to.
     pub(crate) fn case_sources(&self, case: ActionCase) -> impl Iterator<Item = &RowSource> {
         case.states().flat_map(|state| self.sources(state))

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::ActionSql;
 use super::sections::{BlockedSql, HistorySql, JobLogSql, SessionsSql, WorkersSql};
+use super::{ActionSql, Partner};
 use crate::model::{Fencing, JobState, Rescue, Trouble};
 use crate::text::{clean, quote_literal};
 
@@ -34,6 +34,9 @@ pub struct Library {
     pub library: String,
     /// The built-in profile that this one starts from.
     pub(in crate::queue) like: Option<String>,
+    /// The profile's name in `[limits]`, which the name of a queue may differ from. It's set when a table is found.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(in crate::queue) profile_name: String,
     /// The library version whose client and worker the profile was tested with. `None`: based on documentation only.
     pub version: Option<String>,
     /// The library version whose source the actions were compared with.
@@ -47,6 +50,8 @@ pub struct Library {
     /// `due bigint`, rules out only that type.
     #[serde(default)]
     pub(in crate::queue) lacks: Vec<String>,
+    /// A second table whose name doesn't follow from that of the job table. It's `{partner}` and `{partner_literal}`.
+    pub(in crate::queue) partner: Option<Partner>,
     /// The time zone of `timestamp without time zone` columns.
     pub zone: Option<String>,
     /// A column that never holds a future time. If its type or its values show the zone, that replaces `zone`.

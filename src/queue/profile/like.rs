@@ -13,7 +13,7 @@ use crate::text::did_you_mean;
 
 /// Sections whose keys are replaced one by one. Any other section is replaced whole, so that an action never inherits
 /// the effect or the `compared` of another statement.
-const MERGED: &[&str] = &["sql", "job", "states", "lease", "unknown", "index"];
+const MERGED: &[&str] = &["sql", "job", "states", "lease", "unknown", "index", "partner"];
 
 /// Reads a library's profile, with everything that it takes from a built-in one.
 pub(super) fn read_library(text: &str) -> Result<Library, Error> {

@@ -18,13 +18,16 @@ mod library;
 mod like;
 mod only_if;
 mod parse;
+mod partner;
 mod sections;
 mod template;
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Fencing, JobState};
-use crate::text::{clean, sql_name};
+use crate::text::{clean, sql_name, time_text};
 
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
@@ -43,6 +46,7 @@ pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub(in crate::queue) use library::{NO_TIME, UnknownTimes};
 pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
+pub(in crate::queue) use partner::{FoundPartner, Partner};
 pub(in crate::queue) use sections::{BlockedSql, HistorySql};
 pub(in crate::queue) use template::JOB_ID;
 
@@ -222,8 +226,23 @@ impl Profile {
 
     /// Sets the time after which the library takes a running job for lost. Returns whether it has such a time.
     pub(crate) fn set_rescue_after(&mut self, seconds: u64) -> bool {
-        let after = self.library.as_mut().and_then(|library| library.rescue.as_mut()?.after.as_mut());
-        after.map(|after| *after = seconds).is_some()
+        let rescue = self.library.as_mut().and_then(|library| library.rescue.as_mut());
+        let Some(rescue) = rescue.filter(|rescue| rescue.after.is_some()) else { return false };
+        rescue.after = Some(seconds);
+        rescue.assumed = None;
+        true
+    }
+
+    /// Says that the ends of leases are assumed, and how to set them. `None` if they're known, or if there are none.
+    pub(crate) fn lease_assumption(&self) -> Option<String> {
+        let library = self.library.as_deref().filter(|library| library.lease.until != NO_TIME)?;
+        let rescue = library.rescue.as_ref()?;
+        Some(format!(
+            "lease ends are assumed ({}, {}); if yours differ, set rescue_after in [limits.{}]",
+            time_text(Duration::from_secs(rescue.after?)),
+            clean(rescue.assumed.as_ref()?),
+            library.profile_name,
+        ))
     }
 
     /// The name of the library that the table belongs to; `None` for a plain profile.

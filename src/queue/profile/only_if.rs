@@ -39,10 +39,7 @@ impl Library {
         self.job_log.retain(|log| fits(&log.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));
-        let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
-        let sections =
-            sections.into_iter().chain(&mut self.retry_cancelled).chain(&mut self.give_up_blocked);
-        for action in sections {
+        for action in self.actions_mut() {
             while !fits(&action.only_if) {
                 *action = match action.otherwise.take() {
                     Some(other) => *other,

@@ -1,5 +1,6 @@
 //! Replaces the placeholders in a library's profile with the schema and name of a detected table.
 
+use super::partner::{PARTNER, PARTNER_LITERAL};
 use super::{Library, Profile, RowSource};
 use crate::text::{change_strings, qualified, quote_ident};
 
@@ -37,6 +38,10 @@ impl Profile {
         out.channel = out.channel.map(|channel| fill_placeholders(&channel, &names));
         if let Some(library) = &mut out.library {
             **library = library.fill_names(schema, table, star)?;
+            self.usual_name().clone_into(&mut library.profile_name);
+            if let Some(partner) = &mut library.partner {
+                partner.is_queue_named = !self.table.contains('*');
+            }
         }
         Some(out)
     }
@@ -64,6 +69,8 @@ impl Library {
             ("{schema_name}", schema.replace('\'', "''")),
             ("{schema_literal}", quote_ident(schema).replace('\'', "''")),
             ("{table}", qualified(schema, table)),
+            ("{partner}", PARTNER.to_owned()),
+            ("{partner_literal}", PARTNER_LITERAL.to_owned()),
             ("{*}", star.to_owned()),
             ("{now}", if self.zone_by.is_some() { NOW.to_owned() } else { self.now() }),
             ("{id}", JOB_ID.to_owned()),

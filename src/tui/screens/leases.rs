@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::model::{Lease, Sample, kind_within};
-use crate::text::{age, attempts, count, counted};
+use crate::text::{age, attempts, count, counted, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
@@ -13,11 +13,15 @@ use crate::tui::widgets::lease::{expiry_bar, worker_state};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
+/// The heads and two leases.
+const LEAST_LIST_ROWS: u16 = 3;
+
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let app = ui.app;
     let list = app.leases();
     let none = if app.only_holder().is_some() { "this worker has no leases now" } else { "no leases now" };
     let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, list.len()), Role::Focus);
+    let inner = if list.is_empty() { inner } else { draw_assumption(ui, buf, inner) };
     let grid = Grid {
         list: List::Leases,
         columns: Lease::COLUMNS,
@@ -25,6 +29,22 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         empty: empty_list(app.sample().map(|s| &s.leases), none),
     };
     grid.draw(ui, buf, inner, |lease, w| row(ui, lease, w));
+}
+
+/// Says at the bottom that the ends of the leases are assumed, if they are. Returns the room that is left.
+fn draw_assumption(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) -> Rect {
+    let Some(assumption) = ui.app.sample().and_then(|s| s.ways.lease_assumption.as_ref()) else {
+        return inner;
+    };
+    let lines = wrap(assumption, usize::from(inner.width));
+    let height = inner.height.saturating_sub(lines.len() as u16);
+    if height < LEAST_LIST_ROWS {
+        return inner;
+    }
+    for (y, line) in (inner.y + height..).zip(&lines) {
+        paint::draw_text(buf, inner.x, y, inner.width, line, ui.style(Role::Dim));
+    }
+    Rect { height, ..inner }
 }
 
 fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
