@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::event_loop::{self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions};
 use super::handler::{JobHandler, configured_queues};
+use super::last_action::LastAction;
 use super::network::{self, NETWORK_END, Network, Opened, ScreenEnds};
 use super::source::{Live, Source};
 use super::{
@@ -17,6 +18,7 @@ use super::{
 };
 use crate::config::{self, Settings, Target};
 use crate::diagnosis::FleetView;
+use crate::model::Sink;
 use crate::operations::operator_name;
 use crate::postgres::Conninfo;
 use crate::queue::profile::Profile;
@@ -169,13 +171,21 @@ pub(super) fn run_dashboard(
     show(setup, options, Opened::connect(network, events)?, record, None).map(drop)
 }
 
-/// Shows a dashboard until it's closed, and returns its last state. `fleet` is the fleet that it was opened from.
+/// The table of the fleet that a dashboard was opened from.
+pub(super) struct FleetTable<'a> {
+    pub views: watch::Receiver<FleetView>,
+    pub events: Arc<dyn Sink>,
+    /// The actions of dashboards that went back to the table. They're reported when it closes.
+    pub actions: &'a mut Vec<Arc<LastAction>>,
+}
+
+/// Shows a dashboard until it's closed, and returns its last state.
 pub(super) fn show(
     mut setup: state::Setup,
     mut options: ScreenOptions,
     opened: Opened,
     record: Option<&Path>,
-    fleet: Option<watch::Receiver<FleetView>>,
+    fleet: Option<FleetTable<'_>>,
 ) -> Result<Box<App>, Failure> {
     setup.operator = operator_name();
     let (intents, received) = mpsc::channel(64);
@@ -188,7 +198,15 @@ pub(super) fn show(
     // Create the file only after connecting: a trust prompt reruns the command, and the file must not exist then.
     let recorder =
         record.map(|path| recorder::start_recording(path, &setup, events.clone())).transpose()?;
-    let screen = ScreenEnds { intents: received, leave: left, pauses, commands: commands.clone() };
+    let last_action = Arc::<LastAction>::default();
+    let views = fleet.as_ref().map(|fleet| fleet.views.clone());
+    let screen = ScreenEnds {
+        intents: received,
+        leave: left,
+        pauses,
+        commands: commands.clone(),
+        last_action: last_action.clone(),
+    };
     network::thread("network").spawn(move || {
         opened.run(screen);
         let _ = done.send(());
@@ -198,12 +216,18 @@ pub(super) fn show(
         Source::Live(Box::new(Live { recorder, ..Live::new(setup, events, intents, options.start) }));
     // If the screen panics, the network thread must still shut down gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
-        Ok::<_, Failure>(runtime()?.block_on(event_loop::show_app(&mut app, source, options, fleet)))
+        Ok::<_, Failure>(runtime()?.block_on(event_loop::show_app(&mut app, source, options, views)))
     }));
+    let table = fleet.filter(|_| app.goes_back());
+    last_action.close(table.as_ref().map(|table| table.events.clone()));
     let _ = leave.send(true);
-    // The table of a fleet doesn't wait for the network.
-    if !app.goes_back() {
-        let _ = ended.recv_timeout(NETWORK_END);
+    match table {
+        // The table of a fleet doesn't wait for the network.
+        Some(table) => table.actions.push(last_action),
+        None => {
+            let _ = ended.recv_timeout(NETWORK_END);
+            last_action.report();
+        }
     }
     if let Some(commands) = commands.get().filter(|c| c.running() > 0) {
         // A job is given back only after its command has exited.

@@ -10,6 +10,7 @@ use tokio::task::JoinHandle;
 
 use super::event_loop::SuspendRequest;
 use super::handler::{HandlerSource, JobHandler};
+use super::last_action::LastAction;
 use crate::demo::Demo;
 use crate::model::{ActionEvent, Ended, Event, Intent, Preview, Sink, TableIntent, WorkerEvent};
 use crate::operations::{Operator, Stopper};
@@ -21,6 +22,7 @@ use crate::worker::{self, Exec, Stop};
 
 pub(super) struct IntentRunner {
     pub operator: Operator,
+    pub last_action: Arc<LastAction>,
     pub worker: EmbeddedWorker,
     pub demo: Option<Arc<Demo>>,
     /// Sends requests for job lists and job details to the slow sampler.
@@ -71,8 +73,18 @@ impl IntentRunner {
         mut intents: mpsc::Receiver<Intent>,
         mut suspends: mpsc::UnboundedReceiver<SuspendRequest>,
     ) {
-        let Self { mut operator, worker, demo, reads, tables, interval, shown, watching, always_watch } =
-            self;
+        let Self {
+            mut operator,
+            last_action,
+            worker,
+            demo,
+            reads,
+            tables,
+            interval,
+            shown,
+            watching,
+            always_watch,
+        } = self;
         let stopper = operator.stopper();
         let (actions, mut next_action) = mpsc::channel::<Intent>(16);
         let stop_current = stopper.clone();
@@ -124,7 +136,7 @@ impl IntentRunner {
                     never = operator.stay_connected() => match never {},
                 };
                 let Some(intent) = intent else { break };
-                carry_out(&mut operator, &worker, demo.as_ref(), intent).await;
+                carry_out(&mut operator, &last_action, &worker, demo.as_ref(), intent).await;
             }
         };
         let work = async {
@@ -249,6 +261,7 @@ impl EmbeddedWorker {
 
 async fn carry_out(
     operator: &mut Operator,
+    last_action: &LastAction,
     worker: &EmbeddedWorker,
     demo: Option<&Arc<Demo>>,
     intent: Intent,
@@ -265,6 +278,7 @@ async fn carry_out(
             sink.emit(Event::Action(ActionEvent::Preview(Box::new(preview))));
         }
         Intent::Run(preview) => {
+            last_action.begin(preview);
             let ended = operator.run(preview).await.unwrap_or_else(|e| Ended {
                 queue: String::new(),
                 target: preview.target.clone(),
@@ -274,6 +288,7 @@ async fn carry_out(
                     _ => format!("nothing was changed: {e}"),
                 },
             });
+            last_action.end(&ended);
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
         }
         Intent::FindHandler => worker.find_handler(),

@@ -11,11 +11,12 @@ use tokio::sync::{mpsc, watch};
 use super::event_loop::SuspendRequest;
 use super::handler::{HandlerSource, JobHandler};
 use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
+use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use super::{Connect, Failure, first_contact, open_sampler, runtime, settings};
 use crate::config;
 use crate::demo::Demo;
-use crate::model::{Audited, Sink};
+use crate::model::{Audited, Event, Sink};
 use crate::operations::{Operator, audit_path};
 use crate::postgres::{ListenConfig, Listener};
 use crate::queue::Draft;
@@ -108,14 +109,20 @@ pub(super) struct ScreenEnds {
     pub leave: watch::Receiver<bool>,
     pub pauses: mpsc::UnboundedReceiver<SuspendRequest>,
     pub commands: Arc<OnceLock<worker::Exec>>,
+    pub last_action: Arc<LastAction>,
 }
 
 /// Runs all database I/O until the screen closes.
 async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>, screen: ScreenEnds) {
-    let ScreenEnds { intents, leave, pauses, commands } = screen;
+    let ScreenEnds { intents, leave, pauses, commands, last_action } = screen;
     let Connected { mut sampler, listener, profiles, recognized } = connected;
     let attention = sampler.attention();
     let (setup, options) = (network.sampler, network.options);
+    let (noted, shown) = (last_action.clone(), sink.clone());
+    let progress = move |event: Event| {
+        noted.note(&event);
+        shown.emit(event);
+    };
     let operator = Operator::new(
         setup.conninfo.clone(),
         setup.profiles.clone(),
@@ -123,7 +130,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         setup.read_only.clone(),
         Audited::FROM_DASHBOARD.to_owned(),
         audit_path(),
-        sink.clone(),
+        Arc::new(progress),
     );
     let parts = WorkerParts {
         conninfo: setup.conninfo.clone(),
@@ -150,6 +157,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let slow = slow.run(sink.clone(), to_read, leave.clone());
     let runner = IntentRunner {
         operator,
+        last_action,
         worker,
         demo: network.demo,
         reads,

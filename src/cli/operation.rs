@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
+use super::progress_line::ProgressLine;
 use super::signals::QuitSignals;
 use super::{
     Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, print_warnings,
@@ -16,7 +17,7 @@ use crate::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Which};
 use crate::operations::{Operator, audit_path};
 use crate::postgres::{Purpose, Session};
 use crate::queue::Queue;
-use crate::text::{clean, counted, parse_long_time};
+use crate::text::{clean, count, counted, parse_long_time};
 
 #[derive(Debug, Default, Args)]
 pub struct OperationArgs {
@@ -190,9 +191,16 @@ async fn run_each(
         }
         all => all.to_vec(),
     };
-    // The operator returns results directly. This sink prints audit file warnings and the progress of a careful retry.
-    let sink = Arc::new(|event| match event {
-        Event::Note(note) => print_err(format_args!("pgwake: {}", note.text)),
+    // The operator returns results directly. This sink prints audit file warnings and progress.
+    let progress = Arc::new(ProgressLine::default());
+    let line = progress.clone();
+    let is_list = args.ids.len() > 1;
+    let sink = Arc::new(move |event| match event {
+        Event::Note(note) => {
+            line.end();
+            print_err(format_args!("pgwake: {}", note.text));
+        }
+        Event::Action(ActionEvent::Progress(jobs)) if !is_list => line.show(jobs),
         Event::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
         _ => {}
     });
@@ -212,26 +220,42 @@ async fn run_each(
             Operation::Jobs { which: Which::Job(id), .. } => format!("job {}: ", clean(id)),
             _ => place.clone(),
         };
-        match act(&mut operator, &mut signals, operation, &place, word, args).await {
+        // Each job of a list gets a line on standard output, but a person may not see that.
+        if is_list && args.yes && !std::io::stdout().is_terminal() {
+            progress.begin((all.len() - left - 1) as u64, all.len() as u64);
+        }
+        let acted = act(&mut operator, &mut signals, &progress, operation, &place, word, args).await;
+        progress.end();
+        match acted {
             Ok(()) => {}
             Err(Some(why)) => failures.push(format!("{about}{why}")),
             Err(None) => {
                 print_warnings(&failures);
+                match left + 1 == all.len() {
+                    true => print_err("pgwake: stopped; nothing was changed"),
+                    false => print_err(format_args!("pgwake: {}", not_tried(left + 1, all.len()))),
+                }
                 std::process::exit(130);
             }
         }
         if operator.stopper().is_stopped() && left > 0 {
-            failures.push(format!("stopped; {} not tried", counted(left as u64, "operation")));
+            failures.push(not_tried(left, all.len()));
             break;
         }
     }
     if failures.is_empty() { Ok(()) } else { Err(Failure::failed(failures.join("; "))) }
 }
 
+fn not_tried(left: usize, all: usize) -> String {
+    let (tried, left) = (count((all - left) as u64), counted(left as u64, "operation"));
+    format!("stopped; {left} not tried, after {tried} of {}", count(all as u64))
+}
+
 /// Previews, confirms and runs an operation. Returns `Err(None)` if a quit signal arrives before the operation starts.
 async fn act(
     operator: &mut Operator,
     signals: &mut QuitSignals,
+    progress: &ProgressLine,
     operation: &Operation,
     place: &str,
     word: &str,
@@ -280,6 +304,10 @@ async fn act(
     }
     // Ctrl-C stops the operation after the current batch, so that we can still report what was done.
     let stopper = operator.stopper();
+    let is_counted = preview.jobs.len() > 1 && !args.careful;
+    if is_counted {
+        progress.begin(0, preview.jobs.len() as u64);
+    }
     let mut run = std::pin::pin!(operator.run(&preview));
     let ended = loop {
         tokio::select! {
@@ -287,7 +315,12 @@ async fn act(
             _ = signals.next() => stopper.stop_for_good(),
         }
     };
-    if ended.ok { say(format!("{}: {}\n", ended.queue, ended.text)) } else { Err(Some(ended.text)) }
+    progress.end();
+    if !ended.ok {
+        return Err(Some(ended.text));
+    }
+    print(&format!("{}: {}\n", ended.queue, ended.text))
+        .map_err(|e| Some(format!("{}; {}", ended.text, e.line)))
 }
 
 fn queue_names(queues: &[Queue]) -> String {

@@ -128,14 +128,14 @@ impl Tally {
         if changed > 0 {
             parts.push(format!("{} changed or were locked meanwhile", count(changed)));
         }
-        if self.stopped {
+        if self.stopped || self.trouble.is_some() {
             parts.push(format!("stopped before the other {}", count(of - self.handled)));
         }
         if let Some(e) = &self.trouble {
             let what = if e.is_session_lost() {
                 "one more batch may have been committed"
             } else {
-                "then it failed"
+                "because it failed"
             };
             parts.push(format!("{what}: {}", e.details()));
         }

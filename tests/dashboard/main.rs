@@ -11,6 +11,7 @@ mod program;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod bulk_actions;
 mod fleet;
 mod guessed;
 mod jobs;

@@ -12,8 +12,9 @@ use tokio::time::sleep;
 use super::opening::{Attempt, Opener, Reached};
 use super::selection::Selection;
 use super::state::State;
-use crate::cli::dashboard::{self, DashboardArgs};
+use crate::cli::dashboard::{self, DashboardArgs, FleetTable};
 use crate::cli::event_loop::{self, ScreenOptions};
+use crate::cli::last_action::LastAction;
 use crate::cli::settings::{self, LoadedSettings};
 use crate::cli::signals::QuitSignals;
 use crate::cli::source::{Live, Source};
@@ -44,6 +45,21 @@ pub(in crate::cli) fn run(
     args: &DashboardArgs,
     found: &LoadedSettings,
     selection: &Selection,
+) -> Outcome {
+    let mut actions = Vec::new();
+    let outcome = show_screens(connect, args, found, selection, &mut actions);
+    for action in actions {
+        action.report();
+    }
+    outcome
+}
+
+fn show_screens(
+    connect: &Connect,
+    args: &DashboardArgs,
+    found: &LoadedSettings,
+    selection: &Selection,
+    actions: &mut Vec<Arc<LastAction>>,
 ) -> Outcome {
     terminal::watch_panics();
     let start = Instant::now();
@@ -83,7 +99,8 @@ pub(in crate::cli) fn run(
         match reached {
             Some(Reached::Dashboard(opened)) => {
                 let (setup, opened) = *opened;
-                let closed = dashboard::show(setup, options(&theme), opened, None, Some(views.clone()))?;
+                let table = FleetTable { views: views.clone(), events: events.clone(), actions };
+                let closed = dashboard::show(setup, options(&theme), opened, None, Some(table))?;
                 if !closed.goes_back() {
                     break;
                 }
