@@ -280,21 +280,31 @@ fn stale(mut row: QueueRow) -> QueueRow {
 fn rows_of_server(server: &str, databases: &[&Database], mono: Duration) -> Vec<QueueRow> {
     let lost = lost_together(databases, mono);
     let is_lost = |it: &Database| lost.iter().any(|lost| std::ptr::eq(*lost, it));
-    let rest = databases.iter().filter(|it| !is_lost(it)).flat_map(|it| it.rows(mono));
+    let is_crowded =
+        |it: &Database| it.down.as_ref().is_some_and(|it| it.outage.kind == OutageKind::Crowded);
+    let crowded: Vec<&Database> = databases.iter().copied().filter(|it| is_crowded(it)).collect();
+    let rest = databases.iter().filter(|it| !is_lost(it) && !is_crowded(it)).flat_map(|it| it.rows(mono));
     let (of_server, mut rows): (Vec<_>, Vec<_>) = rest.partition(|row| row.kind == RowKind::Server);
     let readable = databases.iter().filter(|it| it.visit.is_some() && it.down.is_none()).count();
     rows.extend(merge_findings(server, of_server, readable));
-    let newest =
-        lost.iter().filter_map(|it| Some((*it, it.down.as_ref()?))).max_by_key(|(_, down)| down.since);
-    if let Some((database, down)) = newest {
-        let covers: Vec<String> = lost.iter().map(|it| it.member.name.clone()).collect();
-        let mut row = database.outage_row(down, mono);
-        let all = counted(lost.iter().filter(|it| it.is_counted()).count() as u64, "database");
-        row.verdict.detail = format!("{all} · {}", row.verdict.detail);
-        let age_s = lost.iter().filter_map(|it| it.age_s(mono)).min_by(f64::total_cmp);
-        rows.push(QueueRow { name: format!("server {server}"), covers, age_s, ..row });
+    rows.extend(shared_outage_row(server, &lost, mono));
+    match crowded.as_slice() {
+        [only] => rows.extend(only.rows(mono)),
+        several => rows.extend(shared_outage_row(server, several, mono)),
     }
     rows
+}
+
+/// One row for members that can't be read for the same reason.
+fn shared_outage_row(server: &str, lost: &[&Database], mono: Duration) -> Option<QueueRow> {
+    let downs = lost.iter().filter_map(|it| Some((*it, it.down.as_ref()?)));
+    let (database, down) = downs.max_by_key(|(_, down)| down.since)?;
+    let covers: Vec<String> = lost.iter().map(|it| it.member.name.clone()).collect();
+    let mut row = database.outage_row(down, mono);
+    let all = counted(lost.iter().filter(|it| it.is_counted()).count() as u64, "database");
+    row.verdict.detail = format!("{all} · {}", row.verdict.detail);
+    let age_s = lost.iter().filter_map(|it| it.age_s(mono)).min_by(f64::total_cmp);
+    Some(QueueRow { name: format!("server {server}"), covers, age_s, ..row })
 }
 
 /// The members that one row stands for, because their server is out of reach: two of them have failed since

@@ -7,6 +7,7 @@ use super::check::{Ranges, find_problems, line, with_unseen};
 use super::finding::Level;
 use super::fleet::{Fleet, FleetView};
 use super::queue_row::{QueueRow, RowKind};
+use crate::model::OutageKind;
 use crate::text::count;
 
 /// Problems that the line names. Monitoring systems cut it after a few kilobytes.
@@ -43,6 +44,9 @@ pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, S
 fn describe_unread(row: &QueueRow) -> Option<String> {
     let why = match (row.kind, row.verdict.name) {
         (_, "connecting") => "no answer yet",
+        (RowKind::Outage(OutageKind::Crowded), _) => {
+            &format!("{} ({})", row.verdict.headline, row.verdict.detail)
+        }
         (RowKind::Outage(_), _) | (_, "left-out") => &row.verdict.headline,
         (RowKind::Queue, _) if row.is_stale => "numbers are stale",
         _ => return None,

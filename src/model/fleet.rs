@@ -59,6 +59,8 @@ pub enum OutageKind {
     Database,
     Password,
     Trust,
+    /// pgwake didn't try, because a pooler would keep one of the last free connections.
+    Crowded,
 }
 
 /// One look at a database.

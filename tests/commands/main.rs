@@ -6,6 +6,8 @@
 mod checkup;
 #[path = "../support/fleet.rs"]
 mod fleets;
+#[path = "../support/pooler.rs"]
+mod pooler;
 #[path = "../support/program.rs"]
 mod program;
 #[path = "../support/mod.rs"]
@@ -25,6 +27,7 @@ mod error_causes;
 mod failures;
 mod first_contact;
 mod fleet;
+mod fleet_logins;
 mod guessed_tables;
 mod hand_over;
 mod inputs;

@@ -5,18 +5,24 @@ use tokio_postgres::types::Type;
 use crate::model::{ConnectionLimit, LimitOf};
 use crate::postgres::{Error, Fields, Session, raw_text};
 
+/// Whether a row of pg_stat_activity is a client. The type of another role's backend may be hidden, so those with
+/// a role and a database count.
+pub(in crate::sampler) const IS_CLIENT: &str = "backend_type = 'client backend' or backend_type is null and usesysid is not null and datid is not null";
+
+/// The connections that ordinary roles may have on the server.
+pub(in crate::sampler) const SERVER_LIMIT: &str = "\
+current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+  - coalesce(nullif(current_setting('reserved_connections', true), '')::int, 0)";
+
 /// $1 are the queues' tables. A role concerns a queue if it may change the table, or may call pgwake's
-/// claim functions. The type of another role's backend may be hidden, so those with a role and a database count
-/// as clients. Manual: "Connection Settings", "CREATE ROLE", "CREATE DATABASE".
+/// claim functions. Manual: "Connection Settings", "CREATE ROLE", "CREATE DATABASE".
 const SQL: &str = "\
 with clients as materialized (
   select datid, usesysid, coalesce(nullif(application_name, ''), 'role ' || usename) as name
   from pg_stat_activity
-  where backend_type = 'client backend' or backend_type is null and usesysid is not null and datid is not null
+  where {is_client}
 ), limits(kind, name, id, most) as (
-  select 1, '', 0::oid, current_setting('max_connections')::int
-                        - current_setting('superuser_reserved_connections')::int
-                        - coalesce(nullif(current_setting('reserved_connections', true), '')::int, 0)
+  select 1, '', 0::oid, {server_limit}
   union all
   select 2, datname::text, oid, datconnlimit from pg_database
   where datname = current_database() and datconnlimit >= 0
@@ -47,7 +53,11 @@ pub(super) async fn read(
     session: &Session,
     relations: &[String],
 ) -> Result<Vec<Vec<ConnectionLimit>>, Error> {
-    let sql = SQL.replace("{name}", &raw_text("l.name", 512)).replace("{user}", &raw_text("u.name", 512));
+    let sql = SQL
+        .replace("{is_client}", IS_CLIENT)
+        .replace("{server_limit}", SERVER_LIMIT)
+        .replace("{name}", &raw_text("l.name", 512))
+        .replace("{user}", &raw_text("u.name", 512));
     let mut reached = vec![Vec::new(); relations.len()];
     for row in session.query(&sql, &[(&relations, Type::TEXT_ARRAY)]).await? {
         let name = row.clean_text(1)?.unwrap_or_default();

@@ -17,6 +17,7 @@ use crate::model::{Clients, ConnectionLimit, Reading, Sample, SessionMark, Troub
 use crate::postgres::{Error, Session};
 use crate::queue::{self, Queue, WorkerPast};
 use claims::RecentClaims;
+pub(super) use limits::{IS_CLIENT, SERVER_LIMIT};
 use listeners::{Backend, Listeners};
 use reconnects::{KEEP_FOR, Reconnects};
 use statements::Statements;

@@ -5,6 +5,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
+use super::logins::Logins;
+use super::reserve::Reserve;
 use crate::sampler::ask_server::SharedFigures;
 
 /// Bounds of the time that a database which answered quickly last time gets for a login.
@@ -40,6 +42,9 @@ pub(super) struct Gate {
     /// Whether each member may keep its session between two looks.
     pub has_room: bool,
     pub figures: SharedFigures,
+    pub logins: Logins,
+    /// `None` if the members are too few to take more connections than `sessions`.
+    pub reserve: Option<Reserve>,
 }
 
 /// The right to one session.
@@ -48,7 +53,7 @@ pub(super) struct Ticket<'a> {
 }
 
 impl Gate {
-    pub(super) fn new(sessions: usize, has_room: bool) -> Self {
+    pub(super) fn new(sessions: usize, interval: Duration, has_room: bool) -> Self {
         let share =
             |part: usize| Semaphore::new(if has_room { sessions } else { (sessions / part).max(1) });
         Self {
@@ -58,6 +63,8 @@ impl Gate {
             usual_login: Mutex::default(),
             has_room,
             figures: SharedFigures::default(),
+            logins: Logins::default(),
+            reserve: (!has_room).then(|| Reserve::new(sessions, interval)),
         }
     }
 
@@ -94,7 +101,7 @@ mod tests {
 
     #[test]
     fn databases_that_dont_answer_leave_half_of_the_sessions_to_the_others() {
-        let gate = Gate::new(4, false);
+        let gate = Gate::new(4, Duration::from_secs(10), false);
         let taken = [Standing::Silent, Standing::Slow, Standing::Quick].map(|it| enter_all(&gate, it));
         assert_eq!(taken.each_ref().map(Vec::len), [1, 1, 2]);
     }

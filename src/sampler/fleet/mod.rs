@@ -1,8 +1,11 @@
 //! Reads a summary of many databases. Each has its own loop, and those of a server share a few sessions.
 
+mod connections;
 mod gate;
 mod lister;
+mod logins;
 mod outage;
+mod reserve;
 mod rounds;
 mod setup;
 mod visitor;
@@ -28,7 +31,7 @@ pub(crate) async fn watch_fleet(setup: &FleetSetup, sink: &dyn FleetSink) -> Inf
     let is_list = |origin: &Origin| origin.member.kind == MemberKind::List;
     let gate = |origins: &[&Origin]| {
         let has_room = origins.len() <= setup.settings.sessions && !origins.iter().any(|it| is_list(it));
-        Gate::new(setup.settings.sessions, has_room)
+        Gate::new(setup.settings.sessions, setup.settings.interval, has_room)
     };
     let gates: HashMap<&str, Gate> = by_server.iter().map(|(server, all)| (*server, gate(all))).collect();
     let loops = setup.origins.iter().map(|origin| {

@@ -2,17 +2,58 @@
 
 use std::time::Duration;
 
+use super::logins::{AFTER_REFUSAL, Refusal};
+use super::reserve::Shortage;
 use crate::model::{Outage, OutageKind};
 use crate::postgres::{Error, sqlstate};
 use crate::queue::QueueError;
 use crate::text::clean;
 
-/// Repeated wrong passwords fill the server's log, and may lock the role out.
-const AFTER_REFUSAL: Duration = Duration::from_secs(60);
 /// A silent database is tried after this many intervals, because each attempt holds a session for seconds.
 const SILENT_FACTOR: u32 = 2;
 
-pub(super) fn outage_of(error: &QueueError, interval: Duration) -> Outage {
+/// Why a look has no result.
+pub(super) enum Missed {
+    Failed(QueueError),
+    /// No login was tried, because the password was refused a moment ago.
+    Refused(Refusal),
+    /// No login was tried, because connections are running out.
+    Crowded(Shortage),
+}
+
+impl From<QueueError> for Missed {
+    fn from(error: QueueError) -> Self {
+        Self::Failed(error)
+    }
+}
+
+impl From<Error> for Missed {
+    fn from(error: Error) -> Self {
+        Self::Failed(error.into())
+    }
+}
+
+pub(super) fn outage_of(missed: &Missed, interval: Duration) -> Outage {
+    match missed {
+        Missed::Failed(error) => outage_of_error(error, interval),
+        Missed::Refused(refusal) => {
+            let outage = outage_of_error(&refusal.error.clone().into(), interval);
+            let detail = format!("this password gets one login a minute, because of: {}", outage.detail);
+            Outage { detail, retry_in: Some(refusal.time_left()), ..outage }
+        }
+        Missed::Crowded(Shortage(why)) => Outage {
+            kind: OutageKind::Crowded,
+            reason: "not read, to keep connections free".to_owned(),
+            detail: format!(
+                "{why}, and the pooler keeps one for each database that is read; connect to the server \
+                 directly, choose fewer databases with --fleet=PATTERN, or raise the limit"
+            ),
+            retry_in: Some(interval),
+        },
+    }
+}
+
+fn outage_of_error(error: &QueueError, interval: Duration) -> Outage {
     let (kind, reason) = match error {
         QueueError::Pg(error) => classify(error),
         other => (OutageKind::Database, other.to_string()),

@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::gate::{Gate, Standing};
-use super::outage::outage_of;
+use super::gate::{Deadlines, Gate, Standing};
+use super::outage::{Missed, outage_of};
 use crate::model::Outage;
 use crate::postgres::{Checked, Conninfo, Error, Purpose, Session};
 use crate::queue::QueueError;
@@ -31,12 +31,23 @@ pub(super) struct Rounds<'a> {
     checked: Option<Checked>,
     /// When the next look is due. `None` before the first.
     due: Option<Instant>,
+    /// When a person last asked for an attempt.
+    asked_at: Option<Instant>,
 }
 
 impl<'a> Rounds<'a> {
     pub(super) fn new(gate: &'a Gate, interval: Duration, mut changes: watch::Receiver<Conninfo>) -> Self {
         changes.mark_unchanged();
-        Self { gate, interval, changes, standing: Standing::Quick, session: None, checked: None, due: None }
+        Self {
+            gate,
+            interval,
+            changes,
+            standing: Standing::Quick,
+            session: None,
+            checked: None,
+            due: None,
+            asked_at: None,
+        }
     }
 
     /// The target's connection settings, if they may have changed since the last call.
@@ -57,13 +68,13 @@ impl<'a> Rounds<'a> {
         &mut self,
         conninfo: &Conninfo,
         reader: &mut R,
-    ) -> Result<R::Found, QueueError> {
+    ) -> Result<R::Found, Missed> {
         loop {
             let was_open = self.session.is_some();
             let _ticket = self.gate.enter(self.standing).await;
             let found = Box::pin(self.attempt(conninfo, reader)).await;
             let error = found.as_ref().err().and_then(|error| match error {
-                QueueError::Pg(error) => Some(error),
+                Missed::Failed(QueueError::Pg(error)) => Some(error),
                 _ => None,
             });
             let is_lost = error.is_some_and(Error::is_session_lost);
@@ -90,25 +101,46 @@ impl<'a> Rounds<'a> {
         &mut self,
         conninfo: &Conninfo,
         reader: &mut R,
-    ) -> Result<R::Found, QueueError> {
+    ) -> Result<R::Found, Missed> {
         let (allowed, effort) = (self.gate.deadlines(self.standing), reader.effort());
-        let began = Instant::now();
-        let session = match self.session.take() {
-            Some(session) => session,
-            None => {
-                let login = timeout(allowed.login, self.connect(conninfo)).await;
-                let session = login.map_err(|_| Error::Deadline(allowed.login))??;
-                self.gate.note_login(began.elapsed());
-                session
-            }
+        let (session, login) = match self.session.take() {
+            Some(session) => (session, Duration::ZERO),
+            None => self.log_in(conninfo, allowed).await?,
         };
-        let (login, deadline) = (began.elapsed(), allowed.read * effort);
+        let (began, deadline) = (Instant::now(), allowed.read * effort);
         let read = timeout(deadline, reader.read(self.session.insert(session))).await;
         let found = read.map_err(|_| Error::Deadline(deadline))??;
         let quick = self.gate.deadlines(Standing::Quick);
-        let is_quick = login <= quick.login && began.elapsed() - login <= quick.read * effort;
+        let is_quick = login <= quick.login && began.elapsed() <= quick.read * effort;
         self.standing = if is_quick { Standing::Quick } else { Standing::Slow };
         Ok(found)
+    }
+
+    /// Returns a new session and the time that its login took, unless a login could do harm.
+    async fn log_in(
+        &mut self,
+        conninfo: &Conninfo,
+        allowed: Deadlines,
+    ) -> Result<(Session, Duration), Missed> {
+        let gate = self.gate;
+        let turn = gate.logins.wait_for_turn(conninfo, self.asked_at).await.map_err(Missed::Refused)?;
+        let admission = match &gate.reserve {
+            Some(reserve) => Some(reserve.admit(conninfo).map_err(Missed::Crowded)?),
+            None => None,
+        };
+        let began = Instant::now();
+        let login = timeout(allowed.login, self.connect(conninfo)).await;
+        let login = login.unwrap_or(Err(Error::Deadline(allowed.login)));
+        let took = began.elapsed();
+        match (admission, &login) {
+            (Some(admission), Ok(session)) => admission.logged_in(session, allowed.read).await,
+            (Some(admission), Err(Error::Deadline(_))) => admission.timed_out(),
+            _ => {}
+        }
+        turn.end(login.as_ref().err()).await;
+        let session = login?;
+        gate.note_login(took);
+        Ok((session, took))
     }
 
     async fn connect(&mut self, conninfo: &Conninfo) -> Result<Session, Error> {
@@ -139,8 +171,8 @@ impl<'a> Rounds<'a> {
         sleep_until(at_most.map_or(due, |pause| due.min(now + pause))).await;
     }
 
-    pub(super) fn outage(&self, error: &QueueError) -> Outage {
-        outage_of(error, self.interval)
+    pub(super) fn outage(&self, missed: &Missed) -> Outage {
+        outage_of(missed, self.interval)
     }
 
     /// Waits for the next attempt, or until a person has asked for one.
@@ -151,6 +183,7 @@ impl<'a> Rounds<'a> {
                 std::future::pending::<()>().await;
             }
             self.changes.mark_changed();
+            self.asked_at = Some(Instant::now());
         };
         let _ = timeout(outage.retry_in.unwrap_or(self.interval), asked).await;
     }

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use tokio::join;
 
 use super::gate::Gate;
+use super::outage::Missed;
 use super::rounds::{Reader, Rounds};
 use super::setup::{Origin, Shared};
 use crate::config::Sampling;
@@ -75,7 +76,7 @@ pub(super) async fn follow(shared: &Shared<'_>, gate: &Gate, origin: &Origin, me
         let event = match rounds.look(&conninfo, &mut visitor).await {
             Ok(Some(visit)) => FleetEvent::Read(Box::new(visit)),
             Ok(None) => FleetEvent::NoQueue,
-            Err(error) if is_listed && is_absent(&error) => FleetEvent::NoQueue,
+            Err(Missed::Failed(error)) if is_listed && is_absent(&error) => FleetEvent::NoQueue,
             Err(error) => {
                 let outage = rounds.outage(&error);
                 shared.sink.emit(&member.name, FleetEvent::Failed(outage.clone()));
