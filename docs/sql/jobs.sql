@@ -906,7 +906,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'failed'::text, "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), ''), "finished_at" = now()
+  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'failed', "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), ''), "finished_at" = now()
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -1445,7 +1445,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'ready'::text, "run_at" = now()
+  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'ready', "run_at" = now()
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -1545,7 +1545,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'ready'::text, "run_at" = now(), "max_attempts" = case when t."attempts" < 32000 then greatest(t."max_attempts", t."attempts" + 1) else t."max_attempts" end, "finished_at" = null
+  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'ready', "run_at" = now(), "max_attempts" = case when t."attempts" >= nullif(t."max_attempts", 0) and t."attempts" < 32000 then t."attempts" + 1 else t."max_attempts" end, "finished_at" = null, "last_error" = case when t."last_error"::text like 'given up by %' then case when strpos(t."last_error"::text, E'\nbefore: ') > 0 then substr(t."last_error"::text, strpos(t."last_error"::text, E'\nbefore: ') + length(E'\nbefore: ')) else null end else t."last_error" end
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (

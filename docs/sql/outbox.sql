@@ -923,7 +923,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'FAILED'::text, "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), '')
+  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'FAILED', "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), '')
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -1490,7 +1490,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'PENDING'::text, "expiries" = t."expiries" + coalesce(t."locked_until" <= now(), false)::int
+  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'PENDING', "expiries" = t."expiries" + coalesce(t."locked_until" <= now(), false)::int
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -1590,7 +1590,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'PENDING'::text, "next_attempt_at" = now(), "max_attempts" = case when t."attempts" < 32000 then greatest(t."max_attempts", t."attempts" + 1) else t."max_attempts" end, "expiries" = 0
+  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'PENDING', "next_attempt_at" = now(), "max_attempts" = case when t."attempts" >= nullif(t."max_attempts", 0) and t."attempts" < 32000 then t."attempts" + 1 else t."max_attempts" end, "sent_at" = null, "expiries" = 0, "last_error" = case when t."last_error"::text like 'given up by %' then case when strpos(t."last_error"::text, E'\nbefore: ') > 0 then substr(t."last_error"::text, strpos(t."last_error"::text, E'\nbefore: ') + length(E'\nbefore: ')) else null end else t."last_error" end
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (

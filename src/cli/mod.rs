@@ -329,7 +329,9 @@ fn profiles_of_target(connect: &Connect, target: Option<&Target>) -> Result<Vec<
             None => load_profile(name),
         })
         .collect::<Result<_, _>>()?;
-    found.extend(connect.table.iter().map(|table| Profile::to_guess(table)));
+    for table in &connect.table {
+        found.push(Profile::to_guess(table, saved_profiles(connect)?));
+    }
     if found.is_empty() {
         found = known;
     } else {
@@ -364,12 +366,15 @@ fn load_profile(file: &str) -> Result<Profile, Failure> {
     Ok(profile)
 }
 
-/// The built-in profiles, and those in the folder `profiles` next to the configuration file. A file replaces a built-in
-/// profile of the same name.
+/// The profiles in the folder `profiles` next to the configuration file.
+fn saved_profiles(connect: &Connect) -> Result<Vec<Profile>, Failure> {
+    settings::profile_files(connect)?.iter().map(|path| load_profile(&path.display().to_string())).collect()
+}
+
+/// The built-in profiles and the saved ones. A file replaces a built-in profile of the same name.
 fn known_profiles(connect: &Connect) -> Result<Vec<Profile>, Failure> {
     let mut known = crate::queue::profile::all_builtin();
-    for path in settings::profile_files(connect)? {
-        let own = load_profile(&path.display().to_string())?;
+    for own in saved_profiles(connect)? {
         match known.iter_mut().find(|p| p.name == own.name) {
             Some(place) => *place = own,
             // A table goes to the first profile that fits, and a file may be older than a built-in profile.

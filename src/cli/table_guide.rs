@@ -27,6 +27,8 @@ pub(super) struct TableGuide {
     offered: Vec<Draft>,
     /// Tables that a person has looked at, each with the name under which its queue is shown.
     drafts: Vec<(String, Draft)>,
+    /// Queues that were opened by their table. Their saved profile may have another name.
+    by_table: Vec<String>,
     sink: Arc<dyn Sink>,
 }
 
@@ -37,7 +39,9 @@ impl TableGuide {
         folder: Option<PathBuf>,
         sink: Arc<dyn Sink>,
     ) -> Self {
-        Self { conninfo, profiles, folder, offered: Vec::new(), drafts: Vec::new(), sink }
+        let by_table =
+            profiles.borrow().iter().filter(|p| p.is_guessed()).map(|p| p.name.clone()).collect();
+        Self { conninfo, profiles, folder, offered: Vec::new(), drafts: Vec::new(), by_table, sink }
     }
 
     /// Takes the tables that were recognized at the start. Those that aren't shown are offered.
@@ -159,10 +163,16 @@ impl TableGuide {
         let relation = draft.relation();
         let read = |path: &Path| Profile::find(&path.display().to_string()).ok();
         let files = super::settings::toml_files_in(&folder);
-        let is_this =
-            |path: &&PathBuf| read(path).is_some_and(|p| p.name == queue && p.relation() == relation);
-        let path = match files.iter().find(is_this) {
-            Some(path) => path.clone(),
+        let is_this = |saved: &Profile| {
+            let fits =
+                self.by_table.contains(&queue) && saved.library.is_none() && draft.fit(saved).is_some();
+            fits || saved.name == queue && saved.relation() == relation
+        };
+        let path = match files.iter().find_map(|path| Some((path, read(path).filter(is_this)?))) {
+            Some((path, saved)) => {
+                draft.rename(saved.name);
+                path.clone()
+            }
             None => {
                 let profiles = self.profiles.borrow().clone();
                 let names: Vec<String> = files.iter().filter_map(|path| Some(read(path)?.name)).collect();

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use tokio::join;
 use tokio::sync::OnceCell;
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
+use tokio_postgres::types::{Json, Type};
 
 use super::complete::complete;
 use super::listing::find_library_table;
@@ -16,6 +16,7 @@ use super::pauses::find_pauses;
 use super::profile::{Library, Profile};
 use super::recognize::Draft;
 use super::scans::place_states;
+use super::shape::{COLUMNS, Column, Shape};
 use super::sql::{LibraryBuilder, Statements, Types, plain_library};
 use super::{BATCH, Inner, Queue};
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
@@ -62,10 +63,7 @@ select current_database()::text, current_user::text, n.oid is not null, c.oid is
        coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select'), false),
        coalesce(has_schema_privilege(n.oid, 'usage') and has_any_column_privilege(c.oid, 'update'), false),
        coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'delete'), false),
-       coalesce((select array_agg(a.attname::text order by a.attnum) from pg_attribute a
-                 where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped), '{}'),
-       coalesce((select array_agg(format_type(a.atttypid, -1) order by a.attnum) from pg_attribute a
-                 where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped), '{}'),
+       to_jsonb(array({columns})),
        getdatabaseencoding() = 'SQL_ASCII', coalesce(case when c.relhassubclass then 'p' else c.relkind::text end, ''),
        coalesce(c.relkind = 'r' and not c.relhassubclass
                 and greatest(c.reltuples, pg_stat_get_live_tuples(c.oid)) < 1000, false)
@@ -81,8 +79,8 @@ where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
        or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))";
 
 struct Table {
-    columns: Vec<String>,
-    types: Vec<String>,
+    /// Only the name and the columns are filled in.
+    shape: Shape,
     /// `pg_class.relkind`. A table with inheritance children counts as partitioned.
     kind: String,
     may_write: bool,
@@ -94,23 +92,28 @@ struct Table {
 
 impl Table {
     async fn find(session: &Session, profile: &mut Profile) -> Result<Self, QueueError> {
-        let row = session
-            .query_one(CATALOG, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)])
-            .await?;
+        let sql = CATALOG.replace("{columns}", COLUMNS);
+        let row =
+            session.query_one(&sql, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)]).await?;
+        let Json(columns) = row.field(7)?;
         let table = Self {
-            columns: row.field(7)?,
-            types: row.field(8)?,
-            kind: row.field(10)?,
+            shape: Shape {
+                schema: profile.schema.clone(),
+                table: profile.table.clone(),
+                columns,
+                ..Shape::default()
+            },
+            kind: row.field(9)?,
             may_write: row.field(5)?,
             may_delete: row.field(6)?,
-            is_sql_ascii: row.field(9)?,
-            is_tiny: row.field(11)?,
+            is_sql_ascii: row.field(8)?,
+            is_tiny: row.field(10)?,
         };
         if profile.schema == "pgwake" {
             // An older schema works without the columns of newer migrations.
             let c = &mut profile.columns;
             let newer = [&mut c.idempotency_key, &mut c.expiries, &mut c.started_at];
-            newer.into_iter().for_each(|c| drop(c.take_if(|c| !table.columns.contains(c))));
+            newer.into_iter().for_each(|c| drop(c.take_if(|c| table.shape.column(c).is_none())));
         }
         match table.problem(&row, profile)? {
             Some(problem) => Err(QueueError::Problem { queue: profile.name.clone(), problem }),
@@ -133,7 +136,7 @@ impl Table {
         let missing: Vec<String> = profile
             .column_names()
             .into_iter()
-            .filter(|c| !self.columns.contains(c))
+            .filter(|c| self.shape.column(c).is_none())
             .map(|c| clean(&quote_ident(&c)))
             .collect();
         Ok(if !has_schema {
@@ -141,7 +144,7 @@ impl Table {
         } else if !has_table {
             Some(Problem::Absent { what: format!("table {table}"), database, todo })
         } else if !missing.is_empty() {
-            let columns = self.columns.iter().map(|n| clean(n)).collect::<Vec<_>>().join(", ");
+            let columns = self.shape.columns.iter().map(|c| clean(&c.name)).collect::<Vec<_>>().join(", ");
             Some(Problem::NoColumn { table, missing: missing.join(", "), columns })
         } else if !may_read {
             Some(Problem::NoGrant { role, table, schema })
@@ -151,19 +154,15 @@ impl Table {
     }
 
     fn types(&self, profile: &Profile, extras: &Extras) -> Types {
-        let type_of = |column: &str| {
-            let at = self.columns.iter().position(|c| c == column);
-            at.and_then(|i| self.types.get(i)).cloned().unwrap_or_default()
-        };
-        let is_integer = |ty: &str| ["smallint", "integer", "bigint"].contains(&ty);
-        let columns = self.columns.iter().zip(&self.types);
+        let type_of = |name: &str| self.shape.column(name).map(|c| c.type_name.clone()).unwrap_or_default();
+        let is_integer = |column: &&Column| ["smallint", "integer", "bigint"].contains(&&*column.type_name);
         Types {
             id: type_of(&profile.columns.id),
             status: type_of(&profile.columns.status),
             job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),
             key: type_of(profile.columns.key.as_deref().unwrap_or_default()),
             idempotency_key: type_of(profile.columns.idempotency_key.as_deref().unwrap_or_default()),
-            integers: columns.filter(|(_, ty)| is_integer(ty)).map(|(name, _)| name.clone()).collect(),
+            integers: self.shape.columns.iter().filter(is_integer).map(|c| c.name.clone()).collect(),
             is_sql_ascii: self.is_sql_ascii,
             is_partitioned: self.kind == "p",
             audit: extras.audit,
@@ -178,9 +177,7 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
         Some(library) => library.job.id.strip_prefix("t.").unwrap_or_default().trim_matches('"').to_owned(),
         None => profile.columns.id.clone(),
     };
-    if !table.columns.contains(&id) {
-        return None;
-    }
+    table.shape.column(&id)?;
     let params: [Param<'_>; 2] = [(&profile.relation(), Type::TEXT), (&id, Type::TEXT)];
     let row = session.query_one("select pg_get_serial_sequence($1, $2)", &params).await.ok()?;
     row.get(0)
@@ -265,7 +262,8 @@ impl Queue {
         trusted?;
         let extras = extras?;
         Box::pin(batch.partners.fill_in(session, &mut profile)).await?;
-        let has_zoneless_times = table.types.iter().any(|name| name == "timestamp without time zone");
+        let has_zoneless_times =
+            table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
         let completed = Box::pin(complete(session, &mut profile, has_zoneless_times)).await?;
         if let Some(library) = &mut profile.library {
             let met = find_met_conditions(session, library).await?;
@@ -273,7 +271,7 @@ impl Queue {
         }
         let types = table.types(&profile, extras);
         let (library, missing) = match profile.library.clone() {
-            None => (plain_library(&profile, &types), MissingFigures::of_plain(&profile)),
+            None => (plain_library(&profile, &types, &table.shape), MissingFigures::of_plain(&profile)),
             Some(library) => {
                 if let Some(channels) = &library.channels_sql {
                     (profile.channel, profile.also) = find_channels(session, channels).await?;
@@ -325,7 +323,7 @@ impl Queue {
     }
 }
 
-/// The profile for a table that somebody has named: that of its library, or else a guess.
+/// The profile for a table that somebody has named: a saved one, or that of its library, or else a guess.
 async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, QueueError> {
     let draft = match Draft::of_table(session, &named.table).await {
         Err(e) if e.sqlstate().is_some_and(|code| ["22023", "42601", "42602", "0A000"].contains(&code)) => {
@@ -342,6 +340,10 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
         };
         return Err(QueueError::Problem { queue: named.name, problem });
     };
+    let mut saved = named.layout.iter().flat_map(|layout| &layout.saved);
+    if let Some(profile) = saved.find_map(|profile| draft.fit(profile)) {
+        return Ok(Profile { name: named.name, ..profile });
+    }
     let guessed = draft.profile();
     let of_library = find_library_table(session, &guessed.schema, &guessed.table).await?;
     Ok(Profile { name: named.name, ..of_library.unwrap_or(guessed) })

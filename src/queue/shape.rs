@@ -9,6 +9,7 @@ use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::{qualified, quote_ident};
 
 const OUTLINE: &str = include_str!("shape.sql");
+pub(super) const COLUMNS: &str = include_str!("shape_columns.sql");
 const DETAILS: &str = include_str!("shape_details.sql");
 
 /// $1 the table's name in SQL syntax. A name without a schema means `public`, or else the only table of that name.
@@ -68,8 +69,10 @@ pub(crate) struct Column {
     pub name: String,
     /// Without a length, so that it can be used in a cast.
     pub type_name: String,
+    /// The catalog's name of the type, such as `varchar`. For a domain, that of its base type.
+    pub base_type: String,
     pub kind: Kind,
-    /// Digits after the seconds of a time. -1 if the table doesn't say.
+    /// The type's modifier, such as the digits after the seconds of a time. -1 if the table doesn't say.
     pub precision: i32,
     pub not_null: bool,
     pub default: Option<String>,
@@ -112,7 +115,7 @@ impl Kind {
 impl Shape {
     /// Reads a table whose name is written as in SQL. `None`: there's no such table.
     pub(crate) async fn find(session: &Session, name: &str) -> Result<Option<Self>, Error> {
-        let rows = session.query(&format!("select\n{OUTLINE}{BY_NAME}"), &[(&name, Type::TEXT)]).await?;
+        let rows = session.query(&select_outlines(BY_NAME), &[(&name, Type::TEXT)]).await?;
         let Some(mut shape) = rows.first().map(read_json::<Self>).transpose()? else { return Ok(None) };
         shape.add_details(session).await?;
         Ok(Some(shape))
@@ -126,7 +129,7 @@ impl Shape {
         limit: i64,
     ) -> Result<Vec<Self>, Error> {
         let params: [Param<'_>; 3] = [(&tables, Type::TEXT), (&columns, Type::TEXT), (&limit, Type::INT8)];
-        let rows = session.query(&format!("select\n{OUTLINE}{LIKELY}"), &params).await?;
+        let rows = session.query(&select_outlines(LIKELY), &params).await?;
         rows.iter().map(read_json).collect()
     }
 
@@ -161,6 +164,15 @@ impl Column {
     /// The column of the row `t`, in SQL.
     pub(crate) fn sql(&self) -> String {
         format!("t.{}", quote_ident(&self.name))
+    }
+
+    pub(crate) fn takes_any_word(&self) -> bool {
+        self.kind == Kind::Text && self.labels.is_empty()
+    }
+
+    /// The `n` of `varchar(n)` or `char(n)`. The catalog adds 4 to it.
+    pub(crate) fn max_length(&self) -> Option<i32> {
+        (self.kind == Kind::Text && self.precision > 4).then(|| self.precision - 4)
     }
 
     /// The default, if it's a constant.
@@ -199,6 +211,10 @@ impl Column {
             _ => None,
         }
     }
+}
+
+fn select_outlines(from: &str) -> String {
+    format!("select\n{}{from}", OUTLINE.replace("{columns}", COLUMNS))
 }
 
 fn read_json<T: DeserializeOwned>(row: &Row) -> Result<T, Error> {

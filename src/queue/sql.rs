@@ -27,7 +27,8 @@ pub(super) use other_states::OtherStatesSource;
 pub(super) use pages::{EXTENT, StateSource, places_param};
 
 use super::missing_indexes::{MissingFigures, Part};
-use super::profile::{ActionCase, Library, Profile};
+use super::profile::{ActionCase, Clock, LayoutSql, Library, MAX_ATTEMPTS, Profile};
+use super::shape::Shape;
 use crate::model::JobState;
 use crate::text::{quote_ident, quote_literal};
 pub(super) use library::LibraryBuilder;
@@ -171,8 +172,14 @@ impl Statements {
 }
 
 /// Describes a plain table in SQL.
-pub(super) fn plain_library(p: &Profile, types: &Types) -> Library {
-    Builder { p, types }.as_library()
+pub(super) fn plain_library(p: &Profile, types: &Types, shape: &Shape) -> Library {
+    let mut library = Builder { p, types }.as_library();
+    let layout = p.plain_layout();
+    // A table with any other clock doesn't stay plain when its queue is opened.
+    let times = layout.roles().filter(|(role, _)| role.is_time());
+    let clocks = times.map(|(_, name)| (name.to_owned(), Clock::Native)).collect();
+    LayoutSql { layout: &layout, shape, clocks: &clocks }.add_actions(&mut library);
+    library
 }
 
 impl LibraryBuilder<'_> {
@@ -189,8 +196,6 @@ impl LibraryBuilder<'_> {
 pub(super) const USUAL_PATH: &str =
     "(select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null";
 
-/// Upper bound for raising `max_attempts`, just below the maximum of a smallint.
-const MAX_ATTEMPTS: i64 = 32_000;
 /// Longest name or type that is read, in characters.
 pub(super) const NAME: u32 = 512;
 /// Longest id or token that is read, in characters. A longer one is cut and then matches no job.

@@ -70,6 +70,9 @@ pub(super) fn is_set_by_people(word: &str) -> bool {
     is_among(word, HUMAN)
 }
 
+/// The states for which [`usual_words`] has any.
+pub(super) const HAVE_USUAL_WORDS: [JobState; 3] = [JobState::Running, JobState::Done, JobState::Failed];
+
 /// The usual words for a state, spelled the way `like` is.
 pub(super) fn usual_words(state: JobState, like: &str) -> Vec<String> {
     let list = match state {

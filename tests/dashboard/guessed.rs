@@ -134,3 +134,60 @@ async fn beside_known_queues_a_table_is_offered_and_opened_on_request() {
     screen.press("\r");
     screen.wait_for("/3");
 }
+
+/// No job is running or has failed, so no row shows the words for that.
+const QUIET: &str = "
+create table background_jobs (
+  id serial primary key, type text not null default 'import', status text not null default 'pending', payload jsonb,
+  attempts int not null default 0, error text, locked_at timestamptz, completed_at timestamptz,
+  created_at timestamptz not null default now());
+insert into background_jobs (status, attempts, completed_at) select 'completed', 1, now() from generate_series(1, 20);";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_saved_guess_counts_the_jobs_that_the_guess_counted() {
+    let scene = Scene::new(support::database().await, QUIET).await;
+    let client = scene.db.connect().await;
+    let mut screen = scene.screen();
+    screen.wait_for("(guessed, watching only)");
+    let stuck = "insert into background_jobs (id, status, locked_at) values (101, 'running', now()), (102, 'pending', now())";
+    client.batch_execute(stuck).await.unwrap();
+    screen.press("e");
+    screen.wait_for("save as a profile");
+    let later = "insert into background_jobs (id, status) values (103, 'processing'), (104, 'failed')";
+    client.batch_execute(later).await.unwrap();
+    save(&mut screen);
+    screen.press("3");
+    screen.wait_for("Leases · 3 running");
+    let saved =
+        fs::read_to_string(scene.home.join(".config/pgwake/profiles/background_jobs.toml")).unwrap();
+    assert!(saved.contains("running = \"running\""), "{saved}");
+
+    let home = [("HOME", scene.home.to_str().unwrap())];
+    for table in ["background_jobs", "public.background_jobs"] {
+        let status = program::run(&["status", "--json", "--table", table, scene.db.conninfo()], &home, "");
+        let status: serde_json::Value = serde_json::from_str(&status.out).expect(&status.err);
+        let queue = &status["queues"][0];
+        assert_eq!([&queue["running"]["value"], &queue["failed"]["value"]], [3, 1]);
+        assert_ne!(queue["guessed"], true);
+    }
+    let release = [
+        "job",
+        "release",
+        "101",
+        "--live",
+        "--yes",
+        "--table",
+        "background_jobs",
+        "-d",
+        scene.db.conninfo(),
+    ];
+    let released = program::run(&release, &home, "");
+    assert_eq!(released.code, 0, "{}", released.err);
+
+    // The profile isn't for a table of the same name that has other columns.
+    client.batch_execute("alter table background_jobs drop column error").await.unwrap();
+    let status =
+        program::run(&["status", "--json", "--table", "background_jobs", scene.db.conninfo()], &home, "");
+    let status: serde_json::Value = serde_json::from_str(&status.out).expect(&status.err);
+    assert_eq!(status["queues"][0]["guessed"], true);
+}

@@ -9,6 +9,7 @@ mod support;
 #[path = "../support/work.rs"]
 mod work;
 
+mod action_sequences;
 mod actions_at_once;
 mod claim;
 mod consumers;

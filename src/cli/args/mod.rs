@@ -88,7 +88,7 @@ pub struct Connect {
     /// table exists].
     #[arg(long, global = true, value_name = "NAME|FILE")]
     pub profile: Vec<String>,
-    /// Watch this table, even if no profile describes it. pgwake guesses how to read it. Repeatable.
+    /// Watch this table. Without a saved profile for it, pgwake guesses how to read it. Repeatable.
     #[arg(long, global = true, value_name = "NAME")]
     pub table: Vec<String>,
     /// Use only this queue.

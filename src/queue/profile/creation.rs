@@ -16,6 +16,10 @@ pub(in crate::queue) fn records_creation(column: &str, named: Option<&str>) -> b
     named.map_or_else(|| is_among(ADDED), |name| name == column) || is_among(CREATED)
 }
 
+pub(super) fn why_fixed(run_at: &str) -> String {
+    format!("the due time is the column {}, which records when a job was created", clean(run_at))
+}
+
 impl Profile {
     pub(crate) fn records_creation(&self, column: &str) -> bool {
         records_creation(column, self.columns.created_at.as_deref())
@@ -28,8 +32,6 @@ impl Profile {
 
     /// The reason for refusing to set a due time. `None` if it may be set.
     pub(crate) fn why_run_at_is_fixed(&self) -> Option<String> {
-        let column = clean(&self.columns.run_at);
-        self.has_fixed_run_at()
-            .then(|| format!("the due time is the column {column}, which records when a job was created"))
+        self.has_fixed_run_at().then(|| why_fixed(&self.columns.run_at))
     }
 }

@@ -5,7 +5,9 @@ use std::fmt::Write;
 
 use serde::{Deserialize, Deserializer};
 
+use super::Profile;
 use crate::model::{Fencing, JobState, text_enum};
+use crate::queue::vocabulary::usual_words;
 use crate::text::clean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -91,6 +93,9 @@ pub struct Layout {
     pub(in crate::queue) columns: BTreeMap<Role, Values>,
     #[serde(default)]
     pub(in crate::queue) states: BTreeMap<JobState, Values>,
+    /// States whose words aren't all known. Any usual word counts for them, and so do the markers.
+    #[serde(default)]
+    pub(in crate::queue) usual_words: Vec<JobState>,
     /// The zone or unit of single columns. See [`Clock`].
     #[serde(default)]
     pub(in crate::queue) times: BTreeMap<String, String>,
@@ -108,6 +113,9 @@ pub struct Layout {
     /// Whether `table` is a name as somebody typed it, and all the rest has yet to be guessed.
     #[serde(skip)]
     pub(in crate::queue) is_only_a_name: bool,
+    /// With `is_only_a_name`: the saved profiles. One that fits the table is used instead of a guess.
+    #[serde(skip)]
+    pub(in crate::queue) saved: Vec<Profile>,
 }
 
 /// SQL for what words and marker columns can't say.
@@ -210,6 +218,19 @@ impl Layout {
         self.states.retain(|_, words| !words.0.is_empty());
     }
 
+    /// Whether only its own words put a row into this state.
+    pub(in crate::queue) fn has_all_words(&self, state: JobState) -> bool {
+        !self.words(state).is_empty() && !self.usual_words.contains(&state)
+    }
+
+    /// The usual words that count for a state, besides its own.
+    pub(in crate::queue) fn unlisted_words(&self, state: JobState) -> Vec<String> {
+        let example = self.words(JobState::Ready).first().filter(|_| self.usual_words.contains(&state));
+        let mut words = example.map(|like| usual_words(state, like)).unwrap_or_default();
+        words.retain(|word| self.state_of(word).is_none());
+        words
+    }
+
     /// The words of a state beyond the first.
     pub(in crate::queue) fn further_words(&self, state: JobState) -> &[String] {
         let has_first = !matches!(state, JobState::Scheduled | JobState::Blocked);
@@ -238,6 +259,7 @@ impl Layout {
             AttemptsCount::Failures => "failures",
         });
         let one = |key: &str, value: Option<&str>| (key.to_owned(), value.map(toml_text));
+        let usual: Vec<String> = self.usual_words.iter().map(|state| toml_text(state.word())).collect();
         let top = vec![
             one("name", self.name.as_deref()),
             one("schema", self.schema.as_deref()),
@@ -247,6 +269,7 @@ impl Layout {
             one("attempts_count", count),
             one("late_result", self.late_result.as_deref()),
             one("zone", self.zone.as_deref()),
+            ("usual_words".to_owned(), (!usual.is_empty()).then(|| format!("[{}]", usual.join(", ")))),
         ];
         let conditions = vec![
             one("done", self.conditions.done.as_deref()),
@@ -313,6 +336,7 @@ mod tests {
         layout.add(Role::Id, odd);
         layout.set_word("0", Some(JobState::Ready));
         layout.times.insert(odd.to_owned(), "UTC".to_owned());
+        layout.usual_words.push(JobState::Running);
         layout.conditions.failed = Some("t.tries >= 3".to_owned());
         let text = layout.to_toml(&|key| Some(format!("about {key}: {odd}")));
         assert!(!text.contains('\u{202e}'), "{text}");

@@ -1,39 +1,100 @@
-//! Release, retry, give up and run now, for a table that a [`Layout`](super::Layout) describes.
+//! Release, retry, give up and run now, for every profile that names columns.
 
-use super::layout::Role;
+use super::creation::{records_creation, why_fixed};
+use super::give_up_note::GiveUpNote;
+use super::layout::{AttemptsCount, Role};
 use super::layout_sql::LayoutSql;
 use super::library::Library;
-use super::{ActionSql, OutcomeRule};
+use super::{ActionSql, OutcomeRule, SkipRule};
 use crate::model::JobState;
-use crate::queue::shape::Kind;
+use crate::queue::shape::{Column, Kind};
 use crate::text::{clean, quote_ident, quote_literal};
 
-const LOCK: [Role; 4] = [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken];
+/// Upper bound for raising `max_attempts`, just below the maximum of a smallint.
+pub(in crate::queue) const MAX_ATTEMPTS: i64 = 32_000;
 
-/// The values that an update gives to columns.
-#[derive(Default)]
-struct Update(Vec<(String, String)>);
+const LEASE: [Role; 4] = [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken];
+const ENDS: [Role; 4] = [Role::FailedAt, Role::CancelledAt, Role::FinishedAt, Role::DoneAt];
 
-impl Update {
-    /// A column that has two roles is set once.
-    fn set(&mut self, column: &str, value: impl Into<String>) {
-        if self.0.iter().all(|(known, _)| known != column) {
-            self.0.push((column.to_owned(), value.into()));
+struct Assignment<'a> {
+    column: &'a Column,
+    value: String,
+}
+
+/// The values that an action gives to columns.
+struct Update<'a> {
+    table: LayoutSql<'a>,
+    assignments: Vec<Assignment<'a>>,
+}
+
+impl<'a> Update<'a> {
+    fn of(table: LayoutSql<'a>) -> Self {
+        Self { table, assignments: Vec::new() }
+    }
+
+    /// The first value for a column counts. The time of creation is never written.
+    fn set(&mut self, column: &'a Column, value: impl Into<String>) {
+        let is_set = self.assignments.iter().any(|known| known.column.name == column.name);
+        if !is_set && !records_creation(&column.name, self.table.layout.column(Role::CreatedAt)) {
+            self.assignments.push(Assignment { column, value: value.into() });
         }
     }
 
-    /// The action, whose effect names every column that it changes.
-    fn into_action(self, outcome: &str, refusal: &str) -> ActionSql {
-        if self.0.is_empty() {
+    /// Returns whether the state has a word.
+    fn write_word(&mut self, state: JobState) -> bool {
+        let status = self.table.column(Role::Status);
+        let (Some(status), Some(word)) = (status, self.table.layout.words(state).first()) else {
+            return false;
+        };
+        self.set(status, quote_literal(word));
+        true
+    }
+
+    fn clear(&mut self, roles: &[Role]) {
+        for role in roles {
+            let Some(column) = self.table.column(*role) else { continue };
+            if let Some(value) = column.no_mark() {
+                self.set(column, value);
+            } else if *role == Role::LockedUntil {
+                // A lease whose end can't be null ends now.
+                self.mark(*role);
+            }
+        }
+    }
+
+    /// Returns whether there is such a column, and pgwake knows what to write into it.
+    fn mark(&mut self, role: Role) -> bool {
+        let Some(column) = self.table.column(role) else { return false };
+        let value =
+            if column.kind == Kind::Bool { Some("true".to_owned()) } else { self.table.now_in(column) };
+        let Some(value) = value else { return false };
+        self.set(column, value);
+        true
+    }
+
+    fn make_due(&mut self) {
+        for column in self.table.due_columns() {
+            if let Some(now) = self.table.now_in(column) {
+                self.set(column, now);
+            }
+        }
+    }
+
+    /// In an application's table, the effect names every column that changes. `refusal` applies if none does.
+    fn into_action(self, effect: &str, refusal: &str) -> ActionSql {
+        if self.assignments.is_empty() {
             return refuse(refusal);
         }
-        let set = self.0.iter().map(|(column, value)| format!("{} = {value}", quote_ident(column)));
-        let names: Vec<String> = self.0.iter().map(|(column, _)| clean(column)).collect();
-        ActionSql {
-            set: Some(set.collect::<Vec<_>>().join(", ")),
-            effect: Some(format!("{outcome} This changes {}.", names.join(", "))),
-            ..ActionSql::default()
+        let (mut set, mut names) = (Vec::new(), Vec::new());
+        for Assignment { column, value } in &self.assignments {
+            set.push(format!("{} = {value}", quote_ident(&column.name)));
+            names.push(clean(&column.name));
         }
+        let mut effect = effect.to_owned();
+        if self.table.shape.schema != "pgwake" {
+            effect += &format!(" This changes {}.", names.join(", "));
+        }
+        ActionSql { set: Some(set.join(", ")), effect: Some(effect), ..ActionSql::default() }
     }
 }
 
@@ -41,26 +102,59 @@ fn refuse(why: &str) -> ActionSql {
     ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
 }
 
-impl LayoutSql<'_> {
+impl<'a> LayoutSql<'a> {
+    /// `library` must have its states.
     pub(in crate::queue) fn add_actions(self, library: &mut Library) {
-        let has = |state| !library.sources(state).is_empty();
-        let no_such = |state: JobState| refuse(&format!("the profile has no {} jobs", state.word()));
         let can_wait = !self.layout.has(Role::Status) || !self.layout.words(JobState::Ready).is_empty();
-        let release =
-            if has(JobState::Running) && can_wait { self.release() } else { no_such(JobState::Running) };
-        let retry =
-            if has(JobState::Failed) && can_wait { self.retry() } else { no_such(JobState::Failed) };
-        let run_now = if has(JobState::Scheduled) { self.run_now() } else { no_such(JobState::Scheduled) };
-        (library.release, library.retry, library.run_now) = (release, retry, run_now);
-        library.give_up = self.give_up();
+        let offer =
+            |state: JobState, action: ActionSql| match can_wait && !library.sources(state).is_empty() {
+                true => action,
+                false => refuse(&format!("the profile has no {} jobs", state.word())),
+            };
+        let release = offer(JobState::Running, self.release());
+        let retry = offer(JobState::Failed, self.retry());
+        let retry_cancelled = offer(JobState::Cancelled, self.retry());
+        let run_now = match self.fixed_run_at() {
+            Some(column) if self.layout.words(JobState::Scheduled).is_empty() => refuse(&why_fixed(column)),
+            _ => offer(JobState::Scheduled, self.run_now()),
+        };
+        library.release = release;
+        if let Some(same) = self.shares_word_with_failed() {
+            let why = format!(
+                "the profile has the same state for failed and {} jobs, so pgwake can't distinguish them",
+                same.word()
+            );
+            (library.retry, library.give_up, library.run_now) = (refuse(&why), refuse(&why), refuse(&why));
+            return;
+        }
+        if !retry.is_offered() && retry_cancelled.is_offered() {
+            library.retry_cancelled = Some(retry_cancelled);
+        }
+        (library.retry, library.give_up, library.run_now) = (retry, self.give_up(), run_now);
+        library.job.given_up = self.is_given_up();
     }
 
     fn release(self) -> ActionSql {
-        let mut update = self.to_state(JobState::Ready);
-        self.clear(&mut update, &LOCK);
-        let mut action = update.into_action("It waits again.", "no column marks running jobs");
-        let used_up = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts));
-        if let Some((made, most)) = used_up.filter(|_| self.layout.words(JobState::Failed).is_empty()) {
+        let mut update = Update::of(self);
+        update.clear(&LEASE);
+        update.write_word(JobState::Ready);
+        // In an outbox, the message that has waited longest is sent first.
+        if self.layout.attempts_count != Some(AttemptsCount::Failures) {
+            update.make_due();
+        }
+        if let (Some(expiries), Some(until)) = (self.number(Role::Expiries), self.column(Role::LockedUntil))
+            && let Some(now) = self.now_in(until)
+        {
+            update.set(
+                expiries,
+                format!("{} + coalesce({} <= {now}, false)::int", expiries.sql(), until.sql()),
+            );
+        }
+        let effect = format!("It becomes ready again, and any worker can take it.{}", self.goes_ahead());
+        let mut action = update.into_action(&effect, "no column marks running jobs");
+        if let (Some(made), Some(most)) = (self.number(Role::Attempts), self.number(Role::MaxAttempts))
+            && !self.layout.has_all_words(JobState::Failed)
+        {
             let when = format!("{} >= nullif({}, 0)", made.sql(), most.sql());
             let says = "failed, because no attempts were left".to_owned();
             action.outcomes.push(OutcomeRule { when, says, only_if: None });
@@ -69,82 +163,161 @@ impl LayoutSql<'_> {
     }
 
     fn retry(self) -> ActionSql {
-        let mut update = self.to_state(JobState::Ready);
-        self.clear(&mut update, &LOCK);
-        self.clear(&mut update, &[Role::FailedAt, Role::CancelledAt, Role::FinishedAt, Role::DoneAt]);
-        self.make_due(&mut update);
-        let mut outcome = "It becomes ready and due now.".to_owned();
+        let mut update = Update::of(self);
+        update.clear(&LEASE);
+        update.write_word(JobState::Ready);
+        update.make_due();
+        let mut effect = "It becomes ready and due now.".to_owned();
         let conditions = &self.layout.conditions;
         let failed_if = conditions.failed.as_deref().unwrap_or_default();
         let is_in =
-            |condition: &str, role| self.layout.column(role).is_some_and(|name| condition.contains(name));
-        if is_in(conditions.ended_badly.as_deref().unwrap_or_default(), Role::LastError) {
-            self.clear(&mut update, &[Role::LastError]);
-        }
+            |condition, role| self.layout.column(role).is_some_and(|name| mentions(condition, name));
         let is_undone =
-            failed_if.is_empty() || is_in(failed_if, Role::Status) || is_in(failed_if, Role::RunAt);
-        match (self.column(Role::Attempts), self.column(Role::MaxAttempts)) {
+            [Role::Status, Role::RunAt, Role::LastError].iter().any(|role| is_in(failed_if, *role));
+        match (self.number(Role::Attempts), self.number(Role::MaxAttempts)) {
             (Some(made), None) if is_in(failed_if, Role::Attempts) => {
-                update.set(&made.name, "0");
-                outcome += " Its attempts start from 0.";
+                update.set(made, "0");
+                effect += " Its attempts start from 0.";
             }
-            _ if is_in(failed_if, Role::LastError) => self.clear(&mut update, &[Role::LastError]),
-            _ if !is_undone => return refuse("pgwake doesn't know how to undo conditions.failed"),
+            _ if !failed_if.is_empty() && !is_undone => {
+                return refuse("pgwake doesn't know how to undo conditions.failed");
+            }
+            // The count isn't reset. If holder and attempt number are the fencing token, a number that's used again
+            // would let a late worker finish the new run. The upper bound keeps an overflow from failing a bulk retry.
             (Some(made), Some(most)) => {
-                let (made, name, most) = (made.sql(), &most.name, most.sql());
-                update.set(
-                    name,
-                    format!("case when {made} >= nullif({most}, 0) then {made} + 1 else {most} end"),
-                );
-                outcome += " If its attempts are used up, one more is allowed.";
+                let (made, limit) = (made.sql(), most.sql());
+                let is_used_up = format!("{made} >= nullif({limit}, 0) and {made} < {MAX_ATTEMPTS}");
+                update.set(most, format!("case when {is_used_up} then {made} + 1 else {limit} end"));
+                effect += " If its attempts are used up, one more is allowed.";
             }
             _ => {}
         }
-        update.into_action(&outcome, "no column marks failed jobs")
+        update.clear(&ENDS);
+        if let Some(expiries) = self.number(Role::Expiries) {
+            update.set(expiries, "0");
+        }
+        let ended_badly = conditions.ended_badly.as_deref().unwrap_or_default();
+        if is_in(failed_if, Role::LastError) || is_in(ended_badly, Role::LastError) {
+            update.clear(&[Role::LastError]);
+        }
+        // If the note stayed, a later failure that writes no error would pass for given up.
+        if let (Some(error), Some(note)) = (self.column(Role::LastError), self.note()) {
+            update.set(
+                error,
+                format!("case when {} then {} else {} end", note.is_there, note.removed, error.sql()),
+            );
+        }
+        effect += &self.goes_ahead();
+        if self.give_up().is_offered() && !self.shows_stops() {
+            effect +=
+                " The table doesn't show which failed jobs somebody gave up, so none is left out for that.";
+        }
+        update.into_action(&effect, "no column marks failed jobs")
     }
 
     fn give_up(self) -> ActionSql {
-        let ways = [(JobState::Cancelled, Role::CancelledAt), (JobState::Failed, Role::FailedAt)];
-        for (state, role) in ways {
-            let mut update = self.to_state(state);
-            self.mark(&mut update, role);
-            if !update.0.is_empty() {
-                return update.into_action(&format!("It is marked {} and won't run.", state.word()), "");
-            }
+        let mut update = Update::of(self);
+        update.clear(&LEASE);
+        // A word goes before a marker: a worker may look at nothing but the state column.
+        let by_word =
+            [JobState::Cancelled, JobState::Failed].into_iter().find(|state| update.write_word(*state));
+        let is_marked_cancelled = update.mark(Role::CancelledAt);
+        let state =
+            by_word.unwrap_or(if is_marked_cancelled { JobState::Cancelled } else { JobState::Failed });
+        if state == JobState::Failed && !update.mark(Role::FailedAt) && by_word.is_none() {
+            return refuse("the profile has no word or column for failed or cancelled jobs");
         }
-        refuse("the profile has no word or column for failed or cancelled jobs")
+        let mut effect = format!("It is marked {} and won't run again.", state.word());
+        if let (Some(error), Some(note)) = (self.column(Role::LastError), self.note()) {
+            update.set(error, note.added);
+            effect += " Your name and reason are added to its error.";
+        } else if !self.shows_stops() {
+            effect += " The table has no column for errors that can hold a note, so only the audit records why, \
+                       and a retry of all failed jobs includes it.";
+        }
+        // Without a word, this column would mark the job as done.
+        if by_word.is_some() {
+            update.mark(Role::FinishedAt);
+        }
+        let mut action = update.into_action(&effect, "no column can be written");
+        if let Some(when) = self.ignores_markers().filter(|_| by_word.is_none()) {
+            let why = "the profile has no word for failed or cancelled jobs".to_owned();
+            action.skip.push(SkipRule { when, why, only_if: None });
+        }
+        action
     }
 
     fn run_now(self) -> ActionSql {
-        let has_own_word = !self.layout.words(JobState::Scheduled).is_empty();
-        let mut update = if has_own_word { self.to_state(JobState::Ready) } else { Update::default() };
-        self.make_due(&mut update);
-        update.into_action("It becomes due now.", "the profile has no column for the due time")
-    }
-
-    fn to_state(self, state: JobState) -> Update {
-        let mut update = Update::default();
-        if let Some((status, word)) = self.column(Role::Status).zip(self.layout.words(state).first()) {
-            update.set(&status.name, quote_literal(word));
+        let mut update = Update::of(self);
+        if !self.layout.words(JobState::Scheduled).is_empty() {
+            update.write_word(JobState::Ready);
         }
-        update
+        update.make_due();
+        let effect = "It becomes due now. A worker runs it when its turn comes.";
+        update.into_action(effect, "the profile has no column for the due time")
     }
 
-    fn clear(self, update: &mut Update, roles: &[Role]) {
-        for column in roles.iter().filter_map(|role| self.column(*role)) {
-            column.no_mark().into_iter().for_each(|value| update.set(&column.name, value));
+    /// Whether a job in the failed state was stopped on purpose. `None` if its row doesn't show that.
+    fn is_given_up(self) -> Option<String> {
+        let mut signs = Vec::new();
+        if let Some(status) = self.column(Role::Status) {
+            for word in self.layout.words(JobState::Failed).iter().filter(|word| means_cancelled(word)) {
+                signs.push(format!("{} = {}", status.sql(), quote_literal(word)));
+            }
         }
+        let marker = self.column(Role::CancelledAt).filter(|column| column.no_mark().is_some());
+        signs.extend(marker.map(|column| column.marks(true)));
+        signs.extend(self.note().map(|note| note.is_there));
+        (!signs.is_empty()).then(|| signs.join(" or "))
     }
 
-    fn mark(self, update: &mut Update, role: Role) {
-        let Some(column) = self.column(role) else { return };
-        let value = if column.kind == Kind::Bool { Some("true".to_owned()) } else { self.now_in(column) };
-        value.into_iter().for_each(|value| update.set(&column.name, value));
+    /// Whether a job that pgwake gives up can be told from one that failed by itself.
+    fn shows_stops(self) -> bool {
+        !self.layout.words(JobState::Cancelled).is_empty()
+            || self.layout.words(JobState::Failed).first().is_some_and(|word| means_cancelled(word))
+            || Update::of(self).mark(Role::CancelledAt)
+            || self.note().is_some()
     }
 
-    fn make_due(self, update: &mut Update) {
-        for column in self.due_columns() {
-            self.now_in(column).into_iter().for_each(|now| update.set(&column.name, now));
-        }
+    /// The waiting jobs that a marker doesn't stop, because markers count only with a word for ready.
+    fn ignores_markers(self) -> Option<String> {
+        let words = [JobState::Scheduled, JobState::Blocked].into_iter().flat_map(|s| self.layout.words(s));
+        let words: Vec<String> = words.map(|word| quote_literal(word)).collect();
+        let status = self.column(Role::Status).filter(|_| !words.is_empty())?;
+        Some(format!("{} in ({})", status.sql(), words.join(", ")))
     }
+
+    fn shares_word_with_failed(self) -> Option<JobState> {
+        let failed = self.layout.words(JobState::Failed).first()?;
+        let others = [JobState::Done, JobState::Ready, JobState::Running];
+        others.into_iter().find(|state| self.layout.words(*state).contains(failed))
+    }
+
+    /// The column for the due time, if it's the one that records when a job was created.
+    fn fixed_run_at(self) -> Option<&'a str> {
+        self.layout.column(Role::RunAt).filter(|_| self.due_columns().next().is_none())
+    }
+
+    fn goes_ahead(self) -> String {
+        let Some(column) = self.fixed_run_at() else { return String::new() };
+        format!(" The column {} isn't changed, so the job goes ahead of newer ones.", clean(column))
+    }
+
+    fn note(self) -> Option<GiveUpNote> {
+        GiveUpNote::of(self.column(Role::LastError)?)
+    }
+
+    fn number(self, role: Role) -> Option<&'a Column> {
+        self.column(role).filter(|column| column.kind.is_number())
+    }
+}
+
+/// Whether a piece of SQL has this column's name, and not only as a part of another.
+fn mentions(sql: &str, column: &str) -> bool {
+    sql.contains(&quote_ident(column))
+        || sql.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == column)
+}
+
+fn means_cancelled(word: &str) -> bool {
+    ["cancelled", "canceled"].iter().any(|known| word.eq_ignore_ascii_case(known))
 }

@@ -8,7 +8,6 @@ use super::layout::{Clock, Layout, Role, STATES};
 use super::library::{JobSql, LeaseSql, Library, NO_TIME, RowSource, UnknownTimes};
 use crate::model::{JobState, Trouble};
 use crate::queue::shape::{Column, Kind, Shape};
-use crate::queue::vocabulary::usual_words;
 use crate::text::{clean, quote_ident, quote_literal};
 
 /// The clock of each column that holds times.
@@ -25,7 +24,7 @@ pub(in crate::queue) struct Rule {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::queue) enum Basis {
     Word(String),
-    /// No row had a word for this state, so any of the usual words counts.
+    /// Any of the usual words counts for this state.
     UsualWords,
     Column(Role),
     /// Nothing marks the row.
@@ -123,9 +122,6 @@ impl<'a> LayoutSql<'a> {
         let Some(status) = self.column(Role::Status) else {
             return vec![Rule { state: JobState::Ready, condition: String::new(), basis: Basis::Rest }];
         };
-        let takes_any_word =
-            self.layout.is_guessed && status.kind == Kind::Text && status.labels.is_empty();
-        let example = self.layout.words(JobState::Ready).first().filter(|_| takes_any_word);
         let mut rules = Vec::new();
         for state in STATES {
             let words = self.layout.words(state);
@@ -133,11 +129,9 @@ impl<'a> LayoutSql<'a> {
                 let condition = format!("{} = {}", status.sql(), quote_literal(word));
                 Rule { state, condition, basis: Basis::Word(word.clone()) }
             }));
-            let usual = example.filter(|_| words.is_empty()).map(|like| usual_words(state, like));
-            let usual = usual.iter().flatten().filter(|word| self.layout.state_of(word).is_none());
-            let usual: Vec<String> = usual.map(|word| quote_literal(word)).collect();
-            // A word such as `failed` may have been left out on purpose.
-            if !usual.is_empty() && !self.layout.has_unclear.contains(&state) {
+            let usual: Vec<String> =
+                self.layout.unlisted_words(state).iter().map(|w| quote_literal(w)).collect();
+            if !usual.is_empty() && status.takes_any_word() {
                 let condition = format!("{} in ({})", status.sql(), usual.join(", "));
                 rules.push(Rule { state, condition, basis: Basis::UsualWords });
             }
@@ -145,7 +139,7 @@ impl<'a> LayoutSql<'a> {
         rules
     }
 
-    /// In the order in which they count. A state that has words needs no marker.
+    /// In the order in which they count. A state that has all its words needs no marker.
     fn markers(self) -> Vec<Marker> {
         let of_column = |state, role| {
             let column = self.column(role)?;
@@ -180,7 +174,7 @@ impl<'a> LayoutSql<'a> {
             lock.and_then(|role| of_column(JobState::Running, role)),
             used_up.map(|condition| of_condition(Some(JobState::Failed), &condition)),
         ];
-        let is_needed = |marker: &Marker| marker.state.is_some_and(|s| self.layout.words(s).is_empty());
+        let is_needed = |marker: &Marker| marker.state.is_some_and(|s| !self.layout.has_all_words(s));
         let by_conditions = [
             (Some(JobState::Done), &conditions.done),
             (Some(JobState::Failed), &conditions.failed),

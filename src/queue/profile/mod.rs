@@ -11,6 +11,7 @@ mod action;
 mod builtin;
 mod creation;
 mod expr;
+mod give_up_note;
 mod layout;
 mod layout_actions;
 mod layout_sql;
@@ -40,6 +41,7 @@ pub use layout::AttemptsCount;
 #[doc(hidden)]
 pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Conditions, Role, STATES, UNITS};
+pub(in crate::queue) use layout_actions::MAX_ATTEMPTS;
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity, unclear_clock};
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
@@ -196,6 +198,29 @@ impl Profile {
         ]);
         columns.retain(|column| !self.records_creation(column));
         columns
+    }
+
+    /// The layout of a plain profile. `columns` and `states` count, because a program may have changed them.
+    pub(in crate::queue) fn plain_layout(&self) -> Layout {
+        let mut layout = Layout { attempts_count: Some(self.attempts_count), ..Layout::default() };
+        for (key, name) in toml::Table::try_from(&self.columns).unwrap_or_default() {
+            if let (Some(role), Some(name)) = (Role::from_word(&key), name.as_str()) {
+                layout.add(role, name);
+            }
+        }
+        for state in STATES {
+            let first = match state {
+                JobState::Ready => Some(&self.states.ready),
+                JobState::Running => Some(&self.states.running),
+                JobState::Done => Some(&self.states.done),
+                JobState::Failed => Some(&self.states.failed),
+                JobState::Cancelled => self.states.cancelled.as_ref(),
+                JobState::Scheduled | JobState::Blocked => None,
+            };
+            let further = self.layout.iter().flat_map(|layout| layout.further_words(state));
+            layout.states.entry(state).or_default().0.extend(first.into_iter().chain(further).cloned());
+        }
+        layout
     }
 
     fn columns_except(&self, keys: &[&str]) -> Vec<String> {

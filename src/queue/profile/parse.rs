@@ -7,6 +7,7 @@ use super::{
     AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, builtin,
 };
 use crate::model::{Fencing, JobState};
+use crate::queue::vocabulary::HAVE_USUAL_WORDS;
 use crate::text::{channel_problem, clean, did_you_mean};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,11 +42,12 @@ impl Profile {
         Ok(profile)
     }
 
-    /// A profile that's guessed from the table when its queue is opened. The name is written as in SQL.
-    pub(crate) fn to_guess(table: &str) -> Self {
+    /// A profile that's guessed from the table when its queue is opened, unless one of the `saved` ones fits. The name
+    /// is written as in SQL.
+    pub(crate) fn to_guess(table: &str, saved: Vec<Self>) -> Self {
         let name = Some(clean(table));
         let (schema, table) = (Some(String::new()), table.to_owned());
-        Layout { name, schema, table, is_guessed: true, is_only_a_name: true, ..Layout::default() }
+        Layout { name, schema, table, is_guessed: true, is_only_a_name: true, saved, ..Layout::default() }
             .into_profile()
     }
 
@@ -165,6 +167,12 @@ impl Layout {
                 "pgwake's workers don't know [conditions] and [unknown]; remove them, or fencing"
                     .to_owned(),
             );
+        }
+        if self.fencing.is_some() && !self.usual_words.is_empty() {
+            return Some("usual_words: pgwake's workers don't know it; remove it, or fencing".to_owned());
+        }
+        if let Some(state) = self.usual_words.iter().find(|state| !HAVE_USUAL_WORDS.contains(state)) {
+            return Some(format!("usual_words: takes running, done and failed, not {}", state.word()));
         }
         let may_be_many = |role: &Role| matches!(role, Role::Id | Role::RunAt);
         if let Some(role) = Role::ALL.iter().find(|role| !may_be_many(role) && self.all(**role).len() > 1) {

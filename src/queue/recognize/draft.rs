@@ -56,6 +56,7 @@ impl Draft {
                 reading.layout.times.insert(name, settled.value);
             }
         }
+        reading.list_usual_words();
         let listened = Statements::read(session).await?.listened_to().into_iter().collect();
         Ok(Self { shape, reading, time: sample.time, listened, why_channel: "", points: SURE, doubt: None })
     }
@@ -89,9 +90,24 @@ impl Draft {
         profile.has_table(&self.shape.schema, &self.shape.table)
     }
 
+    /// The profile, filled in for this table. `None` if it describes another, which may have the same name in another
+    /// database.
+    pub(crate) fn fit(&self, profile: &Profile) -> Option<Profile> {
+        let Shape { schema, table, .. } = &self.shape;
+        let has_name = profile.table == *table && (profile.schema.is_empty() || profile.schema == *schema);
+        if !has_name || profile.column_names().iter().any(|name| self.shape.column(name).is_none()) {
+            return None;
+        }
+        if profile.library.is_some() { profile.for_table(schema, table) } else { Some(profile.clone()) }
+    }
+
+    pub(crate) fn rename(&mut self, name: String) {
+        self.reading.layout.name = Some(name);
+    }
+
     /// Takes over the evidence that an earlier draft of the table had.
     pub(crate) fn keep_reasons(&mut self, earlier: &Self) {
-        self.reading.why_word.clone_from(&earlier.reading.why_word);
+        self.reading.why_word.extend(earlier.reading.why_word.clone());
         self.reading.why_clock.extend(earlier.reading.why_clock.clone());
         self.why_channel = earlier.why_channel;
     }
@@ -189,6 +205,10 @@ impl Draft {
             None if key == "channel" && layout.channel.is_none() => {
                 Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())
             }
+            None if key == "usual_words" && !layout.usual_words.is_empty() => Some(
+                "Any usual word counts for these states. Remove those whose words are all under [states]."
+                    .to_owned(),
+            ),
             None if key == "fencing" && layout.fencing.is_some() => {
                 Some("With this key, pgwake's workers can claim the jobs.".to_owned())
             }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::clocks::{self, is_too_small, units_of};
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
 use super::sample::{Group, Sample};
-use super::states::{PARTLY_RETRIED, Words, known_words, missing_usual_words};
+use super::states::{PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
 use crate::model::{Fencing, JobState};
 use crate::queue::profile::{AttemptsCount, Layout, Role};
 use crate::queue::shape::{Column, Kind, Shape};
-use crate::queue::vocabulary::{rank, usual_state};
+use crate::queue::vocabulary::{HAVE_USUAL_WORDS, rank, usual_state};
 use crate::text::quote_literal;
 
 /// A waiting job with this many attempts may have reached a limit that only the application knows.
@@ -26,6 +26,20 @@ pub(super) struct Reading {
     pub words: Vec<String>,
     pub why_word: BTreeMap<String, &'static str>,
     pub why_clock: BTreeMap<String, &'static str>,
+}
+
+impl Reading {
+    /// Lists the usual words that rows have by now under their states. They counted for those already.
+    pub(super) fn list_usual_words(&mut self) {
+        for state in self.layout.usual_words.clone() {
+            for word in self.layout.unlisted_words(state) {
+                if self.words.contains(&word) {
+                    self.layout.set_word(&word, Some(state));
+                    self.why_word.insert(word, USUAL);
+                }
+            }
+        }
+    }
 }
 
 pub(super) fn read(shape: &Shape, sample: &Sample) -> Reading {
@@ -52,6 +66,7 @@ fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
     guess.read_bad_ends();
     guess.read_dropouts();
     guess.fill_in_due();
+    guess.allow_usual_words();
     let Reading { layout, why_clock, .. } = &mut guess.found;
     for (name, settled) in clocks::settle(shape, layout, sample, sample.is_read && sample.groups.is_empty())
     {
@@ -328,6 +343,20 @@ impl<'a> Guesser<'a> {
         (!waiting.iter().any(|group| group.attempts == most && self.is_put_off(group))).then_some(most)
     }
 
+    /// No row may be running or failed right now, but later ones must be counted.
+    fn allow_usual_words(&mut self) {
+        if !self.column(Role::Status).is_some_and(Column::takes_any_word) {
+            return;
+        }
+        let layout = &mut self.found.layout;
+        for state in HAVE_USUAL_WORDS {
+            // A word such as `failed` may have been left out on purpose.
+            if layout.words(state).is_empty() && !layout.has_unclear.contains(&state) {
+                layout.usual_words.push(state);
+            }
+        }
+    }
+
     fn fill_in_due(&mut self) {
         let may_be_unset = self.column(Role::RunAt).is_some_and(|due| !due.not_null);
         let layout = &mut self.found.layout;
@@ -375,6 +404,7 @@ pub(super) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
         (layout.fencing, layout.attempts_count) = (None, None);
         return;
     }
+    layout.usual_words.clear();
     // The state column says all that these would.
     layout.columns.retain(|role, _| !matches!(role, Role::FailedAt | Role::CancelledAt));
     if let Some(locked_at) = layout.columns.remove(&Role::LockedAt) {

@@ -4,6 +4,7 @@ use super::draft::Draft;
 use crate::model::{Counted, JobState, Question, ReadingLine};
 use crate::queue::profile::{Basis, Clock, Conditions, LayoutSql, Role, Rule, STATES, UNITS};
 use crate::queue::shape::{Column, Kind};
+use crate::queue::vocabulary::usual_state;
 use crate::text::{channel_problem, clean, quote_ident, sql_name};
 
 const UNCLEAR: &str = "leave it unclear";
@@ -103,6 +104,9 @@ impl Draft {
                     let why = self.reading.why_word.get(&word).unwrap_or(&"");
                     line(state.word(), &text, why, Some(Topic::Word(word)))
                 }
+                Basis::UsualWords if !can_have_word => {
+                    line(state.word(), "any other usual word for it", "", None)
+                }
                 Basis::UsualWords => {
                     line(state.word(), "any usual word for it", "no row has one", wordless.clone())
                 }
@@ -180,7 +184,10 @@ impl Draft {
         let topic = self.lines_and_topics().into_iter().nth(line).and_then(|line| line.topic);
         match topic.ok_or("this line has no question")? {
             Topic::Word(word) => self.set_word(&word, JobState::from_word(answer)),
-            Topic::Wordless(state) => self.set_word(answer, Some(state)),
+            Topic::Wordless(state) => {
+                self.reading.layout.usual_words.retain(|open| *open != state);
+                self.set_word(answer, Some(state));
+            }
             Topic::Dropouts => self.change(|layout| {
                 let Conditions { done, failed, unclear, .. } = &mut layout.conditions;
                 let (condition, known) = (unclear.take(), if answer == DONE { done } else { failed });
@@ -206,6 +213,9 @@ impl Draft {
         }
         self.change(|layout| {
             layout.set_word(word, state);
+            if state.is_none() {
+                layout.usual_words.retain(|open| Some(*open) != usual_state(word));
+            }
             layout.unknown.retain(|unknown, _| Some(*unknown) != state);
         });
     }

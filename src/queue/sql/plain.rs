@@ -3,20 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use super::Builder;
 use super::due_rows::{DUE_NOW, Listed, Params, nested};
 use super::library::lockers_of;
-use super::{Builder, MAX_ATTEMPTS};
-use crate::model::{JobAction, JobState};
-use crate::queue::profile::{ActionSql, JOB_ID, JobSql, LeaseSql, Library, RowSource};
-use crate::text::{clean, quote_ident, quote_literal};
-
-/// Number of characters of the previous error that are kept when an operator gives up on a job.
-const BEFORE: u32 = 2000;
-
-/// The start of the error of a job that an operator gave up.
-const GIVEN_UP: &str = "given up by ";
+use crate::model::JobState;
+use crate::queue::profile::{JOB_ID, JobSql, LeaseSql, Library, RowSource};
+use crate::text::{quote_ident, quote_literal};
 
 impl Builder<'_> {
+    /// Everything but the actions.
     pub(super) fn as_library(&self) -> Library {
         let (p, c) = (self.p, &self.p.columns);
         let column = |name: &Option<String>| name.as_ref().map(|name| p.t(name));
@@ -59,7 +54,6 @@ impl Builder<'_> {
                 run_at: run_at.clone(),
                 id: id.clone(),
                 waits_for: None,
-                given_up: self.is_given_up(),
                 lost_runs: self.lost_runs(),
                 ..JobSql::default()
             },
@@ -72,10 +66,6 @@ impl Builder<'_> {
                     column(&c.locked_until).map_or_else(|| id.clone(), |until| format!("{until}, {id}")),
                 ),
             },
-            release: self.action(JobAction::Release),
-            retry: self.action(JobAction::Retry),
-            give_up: self.action(JobAction::GiveUp),
-            run_now: self.action(JobAction::RunNow),
             wake: Some("'ready'".to_owned()),
             ..Library::default()
         }
@@ -118,106 +108,6 @@ impl Builder<'_> {
         let error = c.last_error.as_ref().filter(|_| counts_claims)?;
         let attempts = self.types.whole(p, c.attempts.as_ref());
         Some(format!("case when {} is null then {attempts} - 1 end", p.t(error)))
-    }
-
-    /// Whether a job in the failed state was stopped on purpose. `None` if its row doesn't show that.
-    fn is_given_up(&self) -> Option<String> {
-        let p = self.p;
-        if ["cancelled", "canceled"].iter().any(|word| p.states.failed.eq_ignore_ascii_case(word)) {
-            return Some("true".to_owned());
-        }
-        let error = p.columns.last_error.as_ref()?;
-        Some(format!("{}::text like '{GIVEN_UP}%'", p.t(error)))
-    }
-
-    fn action(&self, action: JobAction) -> ActionSql {
-        let (c, s) = (&self.p.columns, &self.p.states);
-        let others = [(&s.done, "done"), (&s.ready, "ready"), (&s.running, "running")];
-        let same = others.into_iter().find(|(state, _)| **state == s.failed);
-        let refuse = match (action, same) {
-            (JobAction::Release, _) if c.locked_until.is_none() => {
-                Some("this table has no leases".to_owned())
-            }
-            (JobAction::RunNow, _) if self.p.has_fixed_run_at() => self.p.why_run_at_is_fixed(),
-            (JobAction::Release, _) | (_, None) => None,
-            (_, Some((_, same))) => Some(format!(
-                "profile {} has the same state for failed and {same} jobs, so pgwake can't distinguish them",
-                self.p.name
-            )),
-        };
-        let effect = match action {
-            JobAction::Release => "It becomes ready again, and any worker can take it.",
-            JobAction::Retry if c.max_attempts.is_some() => {
-                "It becomes ready and due now. If its attempts are used up, one more is allowed."
-            }
-            JobAction::Retry => "It becomes ready and due now.",
-            JobAction::GiveUp if s.cancelled.is_some() => "It is marked cancelled and won't run again.",
-            JobAction::GiveUp if c.last_error.is_some() => {
-                "It is marked failed and won't run again. Your name and reason are put in front of its error."
-            }
-            JobAction::GiveUp => {
-                "It is marked failed and won't run again. The table has no column for errors, so only the audit \
-                 records why, and a retry of all failed jobs includes it."
-            }
-            JobAction::RunNow => "It becomes due now. A worker runs it when its turn comes.",
-        };
-        let mut effect = effect.to_owned();
-        if self.p.has_fixed_run_at() && matches!(action, JobAction::Release | JobAction::Retry) {
-            let column = clean(&c.run_at);
-            effect += &format!(" The column {column} isn't changed, so the job goes ahead of newer ones.");
-        }
-        ActionSql { set: Some(self.set_list(action)), effect: Some(effect), refuse, ..ActionSql::default() }
-    }
-
-    /// The SET list of an action. $6 operator, $7 reason.
-    fn set_list(&self, action: JobAction) -> String {
-        let p = self.p;
-        let c = &p.columns;
-        let status = |state: &str| format!("{} = {}", quote_ident(&c.status), self.state(state));
-        let due_now = self.set(Some(&c.run_at), "now()");
-        let mut set = if action == JobAction::RunNow { Vec::new() } else { p.clear_lease() };
-        match action {
-            JobAction::Release => {
-                set.push(status(&p.states.ready));
-                if !p.keeps_place() {
-                    set.extend(due_now);
-                }
-                if let (Some(expiries), Some(until)) = (&c.expiries, &c.locked_until) {
-                    let over = format!("coalesce({} <= now(), false)::int", p.t(until));
-                    set.push(format!("{} = {} + {over}", quote_ident(expiries), p.t(expiries)));
-                }
-            }
-            JobAction::Retry => {
-                set.push(status(&p.states.ready));
-                set.extend(due_now);
-                // Allow one more attempt instead of resetting the count. If holder and attempt number act as the
-                // fencing token, a reused number would let a late worker finish the new run.
-                if let (Some(attempts), Some(max)) = (&c.attempts, &c.max_attempts) {
-                    // At the limit nothing is added, so that an overflow doesn't fail a bulk retry.
-                    set.push(format!(
-                        "{0} = case when {2} < {MAX_ATTEMPTS} then greatest({1}, {2} + 1) else {1} end",
-                        quote_ident(max),
-                        p.t(max),
-                        p.t(attempts)
-                    ));
-                }
-                set.extend(self.set(c.finished_at.as_ref(), "null"));
-                set.extend(self.set(c.expiries.as_ref(), "0"));
-            }
-            JobAction::GiveUp => {
-                set.push(status(p.word(JobState::Cancelled)));
-                if let Some(error) = &c.last_error {
-                    let error = p.t(error);
-                    let why = format!(
-                        "'{GIVEN_UP}' || $6::text || ': ' || $7::text || coalesce(E'\\nbefore: ' || left({error}::text, {BEFORE}), '')"
-                    );
-                    set.extend(self.set(c.last_error.as_ref(), &why));
-                }
-                set.extend(self.set(c.finished_at.as_ref(), "now()"));
-            }
-            JobAction::RunNow => set.extend(due_now),
-        }
-        set.join(", ")
     }
 
     /// Finds the transactions that have locked the first due jobs. $1 row limit, $2 mark. `pg_locks` doesn't list row
