@@ -337,7 +337,9 @@ fn profiles_of_target(connect: &Connect, target: Option<&Target>) -> Result<Vec<
     } else {
         queue::profile::add_older_releases(&mut found, &known);
     }
-    set_rescue_times(&mut found, &settings::load(connect)?.settings.limits)?;
+    let limits = settings::load(connect)?.settings.limits;
+    set_rescue_times(&mut found, &limits)?;
+    set_zones(&mut found, &limits)?;
     if let Some(queue) = &connect.queue {
         for profile in &mut found {
             if profile.library.as_ref().is_some_and(|l| l.job.queue.is_some()) {
@@ -398,6 +400,22 @@ fn set_rescue_times(profiles: &mut [Profile], limits: &[crate::model::Limits]) -
                 "limits.{}.rescue_after: this queue's leases don't end after a time that can be set; remove the key",
                 limits.queue
             )));
+        }
+    }
+    Ok(())
+}
+
+/// Applies `zone` from the configuration file.
+fn set_zones(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
+    for limits in limits {
+        let Some(zone) = &limits.zone else { continue };
+        for profile in profiles.iter_mut().filter(|profile| profile.usual_name() == limits.queue) {
+            if !profile.configure_zone(zone) {
+                return Err(Failure::usage(format!(
+                    "limits.{}.zone: this queue's times don't depend on a zone; remove the key",
+                    limits.queue
+                )));
+            }
         }
     }
     Ok(())

@@ -124,7 +124,28 @@ impl Watched {
             sleep(pause(self.took)).await;
             self.sample().await?;
         }
-        Ok(())
+        self.check_zones(deadline).await
+    }
+
+    /// Jobs that are read in the wrong time zone look hours late. Only rows that arrive can show that.
+    async fn check_zones(&mut self, deadline: Option<Instant>) -> Result<(), Failure> {
+        let mut until = Instant::now() + queue::SECOND_LOOK;
+        if let Some(deadline) = deadline {
+            let left = deadline.saturating_duration_since(Instant::now());
+            until = until.min(Instant::now() + left.saturating_sub(self.took * 2) / 2);
+        }
+        let is_late = |sample: &&Sample| self.tracker.diagnose(sample).level >= Level::Warn;
+        let late: Vec<String> =
+            self.samples.iter().filter(is_late).map(|sample| sample.queue.clone()).collect();
+        let changed = self.sampler.in_other_zones(&late, until).await?;
+        if changed.is_empty() {
+            return Ok(());
+        }
+        self.sampler.reopen().await?;
+        let mut unchanged = self.sampler.server().queues.clone();
+        unchanged.retain(|queue| !changed.contains(&queue.name));
+        self.tracker.keep_only(&unchanged);
+        self.sample().await
     }
 
     /// Reads the last hour of the queues in trouble, so that their verdicts can say since when. `of_any`: of others, too.

@@ -1,11 +1,11 @@
 //! `[limits.QUEUE]` and `[limits.QUEUE.TYPE]` of the configuration file.
 
 use super::reader::{Mistake, Section};
-use super::validate::{switch, time};
+use super::validate::{switch, time, zone};
 use crate::model::Limits;
 use crate::text::did_you_mean;
 
-const KEYS: [&str; 4] = ["oldest_ready", "longest_run", "on_demand", "rescue_after"];
+const KEYS: [&str; 5] = ["oldest_ready", "longest_run", "on_demand", "rescue_after", "zone"];
 
 /// There are no such limits by default, so the example shows some as a comment.
 pub(super) const EXAMPLE: &str = r#"
@@ -15,6 +15,7 @@ pub(super) const EXAMPLE: &str = r#"
 # longest_run = "30m"      # how long a job may run; without it, each type is compared with its own past
 # on_demand = true         # workers start only when there's work, so it's no problem that there is none
 # rescue_after = "2h"      # when the library takes a running job for lost, if that's a setting of the library
+# zone = "Europe/Berlin"   # the application's time zone, if the table stores times without one
 #
 # [limits.oban."reports/App.Monthly"]
 # oldest_ready = "1h"
@@ -52,13 +53,14 @@ fn read_table(queue: &str, job_type: Option<&String>, section: &Section) -> Resu
             "oldest_ready" => limits.oldest_ready_s = seconds()?,
             "longest_run" => limits.longest_run_s = seconds()?,
             "on_demand" => limits.on_demand = Some(switch(&entry.value).map_err(wrong)?),
-            "rescue_after" if job_type.is_some() || queue.contains(':') => {
+            "rescue_after" | "zone" if job_type.is_some() || queue.contains(':') => {
                 let library = queue.split(':').next().unwrap_or(queue);
                 return Err(wrong(format!(
                     "is a setting of the whole library; put it in [limits.{library}]"
                 )));
             }
             "rescue_after" => limits.rescue_after_s = seconds()?,
+            "zone" => limits.zone = Some(zone(&entry.value).map_err(wrong)?),
             _ => return Err(wrong(format!("unknown key{}", did_you_mean(key, KEYS)))),
         }
     }

@@ -25,6 +25,15 @@ pub(super) fn word(value: &Value) -> Checked<String> {
     }
 }
 
+/// PostgreSQL would read `+02:00` or `UTC+2` as two hours west of UTC.
+pub(super) fn zone(value: &Value) -> Checked<String> {
+    let name = word(value)?;
+    if name.contains(|c: char| c.is_ascii_digit()) && !name.contains('/') {
+        return Err("must be the name of a time zone, such as \"Europe/Berlin\", not an offset".to_owned());
+    }
+    Ok(name)
+}
+
 /// Any text. It may be a secret, so errors don't repeat it.
 pub(super) fn text(value: &Value) -> Checked<String> {
     match value {

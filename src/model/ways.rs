@@ -106,6 +106,9 @@ pub struct Limits {
     pub oldest_ready_s: Option<f64>,
     pub longest_run_s: Option<f64>,
     pub rescue_after_s: Option<f64>,
+    /// The zone of times that are stored without one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
     /// Workers start only when there's work, so it's normal that there is none.
     pub on_demand: Option<bool>,
 }

@@ -5,7 +5,7 @@ use super::{Operator, careful_retry, caveats, operator_name};
 use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::ActionCase;
-use crate::queue::{self, Audit, Change, Queue, QueueError};
+use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError};
 use crate::text::{age, ago, attempts, clean, clean_block, count, counted, did_you_mean, job_name};
 
 const MAX_JOBS: i64 = 100_000;
@@ -34,9 +34,23 @@ impl Operator {
         }
         preview.sql = clean_block(queue.case_sql(case));
         preview.warnings.extend(caveats::late_result(queue, action));
+        let doubt = match which {
+            Which::All(only) if only.live => LeaseDoubt::default(),
+            _ if action == JobAction::Release => queue.lease_doubt(session).await?,
+            _ => LeaseDoubt::default(),
+        };
         match which {
-            Which::Job(id) => preview_job(session, queue, &mut preview, action, id).await?,
-            Which::All(only) => preview_matching(session, queue, &mut preview, action, only).await?,
+            Which::Job(id) => preview_job(session, queue, &mut preview, action, id, &doubt).await?,
+            Which::All(only) => {
+                let only = surely_expired(only, &doubt)?;
+                preview_matching(session, queue, &mut preview, action, &only).await?;
+            }
+        }
+        if let Some(why) = &doubt.why {
+            match &mut preview.refusal {
+                Some(refusal) => *refusal += &format!("; {why}"),
+                None => preview.warnings.push(format!("Leases may end later than they seem to: {why}.")),
+            }
         }
         if preview.refusal.is_none() {
             caveats::add_exceptions(session, queue, &mut preview, action, which).await?;
@@ -109,6 +123,18 @@ impl Operator {
     }
 }
 
+/// Leaves out the leases that are live in another time zone that may apply.
+fn surely_expired(only: &JobMatch, doubt: &LeaseDoubt) -> Result<JobMatch, Error> {
+    let mut only = only.clone();
+    if let Some(why) = doubt.why.as_ref().filter(|_| doubt.seconds.is_infinite()) {
+        return Err(Error::NotApplicable(format!("can't tell which leases have expired: {why}")));
+    }
+    if doubt.seconds > 0.0 {
+        only.older_than_s = Some(only.older_than_s.unwrap_or(0.0).max(doubt.seconds));
+    }
+    Ok(only)
+}
+
 /// The case whose statement and effect the preview shows.
 async fn find_case(
     session: &Session,
@@ -137,6 +163,7 @@ async fn preview_job(
     preview: &mut Preview,
     action: JobAction,
     id: &str,
+    doubt: &LeaseDoubt,
 ) -> Result<(), Error> {
     // Read the row version first. If the job changes before its details are read, the action won't apply.
     match queue.find_to_change(session, id).await {
@@ -178,9 +205,13 @@ async fn preview_job(
         add("error", error);
     }
     preview.refusal = action.refusal(facts.row.state);
-    if action == JobAction::Release && facts.expires.is_none_or(|at| at > now) {
+    if action == JobAction::Release && facts.expires.is_none_or(|at| since(at) < doubt.seconds) {
         let worker = facts.row.holder.as_deref().unwrap_or("a worker");
-        let lease = if facts.expires.is_some() { "hasn't expired" } else { "has no known end" };
+        let lease = match facts.expires {
+            Some(at) if at > now => "hasn't expired",
+            Some(_) => "may not have expired",
+            None => "has no known end",
+        };
         preview.warnings.push(format!(
             "This lease {lease}: {worker} may be running the job right now, and then it runs twice."
         ));

@@ -1,20 +1,23 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
+use super::profile::identity;
 use super::profile::{Clock, JOB_ID, Layout, LayoutSql, Library, NO_TIME, Profile, Role, UnknownTimes};
-use super::profile::{identity, unclear_clock};
 use super::recognize::{ServerTime, clocks_of, find_channel, name_state_column, settle_clocks};
 use super::shape::{Kind, Shape};
+use super::zone::{Choice, WatchedColumn, ZoneWatch};
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
 use crate::text::clean;
 
 /// What opening a queue has found out, beyond the profile.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Completed {
     /// Nothing shows that producers use the profile's default channel.
     pub is_channel_assumed: bool,
     /// The table is for any application, and its state column doesn't take the profile's word for ready.
     pub has_other_words: bool,
+    /// `None` if no figure depends on a time without a zone, or no column can show the zone.
+    pub zone: Option<ZoneWatch>,
 }
 
 /// `has_zoneless_times` says whether the table has a `timestamp` column.
@@ -26,14 +29,15 @@ pub(super) async fn complete(
     let is_simple =
         |layout: &Layout| !has_zoneless_times && layout.times.is_empty() && !layout.channel_is_default;
     let needs_shape = match (&profile.library, &profile.layout) {
-        (Some(library), _) => library.job.by_id.is_empty() || library.zone_by.is_some(),
+        (Some(library), _) => library.job.by_id.is_empty() || library.has_zone(),
         (None, Some(layout)) => !profile.is_plain() || !is_simple(layout),
         (None, None) => false,
     };
     let shape = if needs_shape { Shape::find(session, &profile.relation()).await? } else { None };
+    let zone = find_zone(session, profile, shape.as_ref()).await?;
     if let Some(library) = profile.library.as_deref_mut() {
-        complete_sql(session, library, shape.as_ref()).await?;
-        return Ok(Completed::default());
+        complete_sql(library, shape.as_ref());
+        return Ok(Completed { zone, ..Completed::default() });
     }
     match shape.zip(profile.layout.as_deref().cloned()) {
         Some((shape, layout)) => complete_layout(session, profile, &shape, layout).await,
@@ -71,14 +75,27 @@ async fn complete_layout(
     }
     let is_open =
         |(name, clock): (&String, &Clock)| *clock == Clock::Unknown && !layout.times.contains_key(name);
+    let stated = layout.clone();
     if clocks_of(&layout, shape, &time).iter().any(is_open) {
         settle_clocks(session, shape, &mut layout).await?;
     }
     let clocks = clocks_of(&layout, shape, &time);
-    if !profile.is_plain() || clocks.values().any(|clock| *clock != Clock::Native) {
-        let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
+    let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
+    let mut why_unknown = None;
+    if let Some(column) = column_to_watch(sql, &stated).filter(|_| watches) {
+        let watch = ZoneWatch::of_column(session, profile, shape, column, &time.zone).await?;
+        if let Choice::Unknown(why) = &watch.choice {
+            why_unknown = Some(why.clone());
+        }
+        completed.zone = Some(watch);
+    }
+    if !profile.is_plain() || why_unknown.is_some() || clocks.values().any(|clock| *clock != Clock::Native)
+    {
         let mut library = sql.library();
         sql.add_actions(&mut library);
+        if let Some(why) = &why_unknown {
+            library.forget_times(why);
+        }
         (profile.columns, profile.states) = Default::default();
         profile.library = Some(Box::new(library));
     }
@@ -94,14 +111,7 @@ fn has_other_words(layout: &Layout, shape: &Shape) -> bool {
         || status.default_value().is_some_and(|word| !is_ready(&word))
 }
 
-async fn complete_sql(
-    session: &Session,
-    library: &mut Library,
-    shape: Option<&Shape>,
-) -> Result<(), Error> {
-    if library.zone_by.is_some() {
-        find_zone(session, library, shape).await?;
-    }
+fn complete_sql(library: &mut Library, shape: Option<&Shape>) {
     if library.job.run_at == NO_TIME {
         library
             .unknown_times
@@ -116,30 +126,48 @@ async fn complete_sql(
         (_, job) if job.by_id.is_empty() => job.by_id = format!("({})::text = {JOB_ID}", job.id),
         _ => {}
     }
-    Ok(())
 }
 
-async fn find_zone(session: &Session, library: &mut Library, shape: Option<&Shape>) -> Result<(), Error> {
-    let column = shape.and_then(|shape| Some((shape, shape.column(library.zone_by.as_deref()?)?)));
-    let Some((shape, column)) = column else {
-        library.set_zone(library.zone.clone());
-        return Ok(());
+/// Gives a library's profile its zone.
+async fn find_zone(
+    session: &Session,
+    profile: &mut Profile,
+    shape: Option<&Shape>,
+) -> Result<Option<ZoneWatch>, Error> {
+    let Some(library) = profile.library.as_deref().filter(|library| library.has_zone()) else {
+        return Ok(None);
     };
-    let (mut layout, time) = (Layout::default(), ServerTime::read(session).await?);
-    layout.add(Role::CreatedAt, &column.name);
-    if column.kind == Kind::Timestamp && (time.offset != 0.0 || library.zone.is_none()) {
-        settle_clocks(session, shape, &mut layout).await?;
+    let column = shape.and_then(|shape| shape.column(library.zone_column()?));
+    let (mut zone, mut watch) = (library.zone.clone().filter(|zone| zone != "server"), None);
+    match shape.zip(column) {
+        Some((_, column)) if column.kind == Kind::Timestamptz => zone = None,
+        Some((shape, column)) if column.kind == Kind::Timestamp => {
+            let server = ServerTime::read(session).await?.zone;
+            let found = ZoneWatch::of_library(session, profile, library, shape, column, &server).await?;
+            (zone, watch) = (found.zone(), Some(found));
+        }
+        _ => {}
     }
-    // Values in the future show that the library's usual zone is wrong, too.
-    let has_usual_zone = library.zone.is_some() && layout.times.is_empty();
-    match clocks_of(&layout, shape, &time).remove(&column.name) {
-        Some(Clock::Native) => library.set_zone(None),
-        Some(Clock::Zone(zone)) => library.set_zone(Some(zone)),
-        _ if has_usual_zone => library.set_zone(library.zone.clone()),
-        _ => {
-            library.set_zone(library.zone.clone());
-            library.forget_times(&unclear_clock(column));
+    if let Some(library) = profile.library.as_deref_mut() {
+        library.set_zone(zone);
+        if let Some(ZoneWatch { choice: Choice::Unknown(why), .. }) = &watch {
+            library.forget_times(why);
         }
     }
-    Ok(())
+    Ok(watch)
+}
+
+/// The column that can contradict the zone of a layout's ages and lease ends. `None` if those need no zone.
+fn column_to_watch<'a>(sql: LayoutSql<'a>, stated: &Layout) -> Option<WatchedColumn<'a>> {
+    let zoneless = |role| sql.column(role).filter(|column| column.kind == Kind::Timestamp);
+    let due = if sql.layout.has(Role::RunAt) { Role::RunAt } else { Role::CreatedAt };
+    zoneless(due).or(zoneless(Role::LockedUntil))?;
+    let column = zoneless(Role::CreatedAt).or(zoneless(Role::RunAt))?;
+    let is_named = stated.times.get(&column.name).is_some_and(|zone| zone != "unknown");
+    Some(WatchedColumn {
+        column,
+        clock: sql.clocks.get(&column.name)?,
+        is_stated: stated.zone.is_some() || is_named && !stated.is_guessed,
+        is_due: sql.due_columns().any(|due| due == column),
+    })
 }

@@ -54,6 +54,7 @@ mod vocabulary;
 mod worker_history;
 mod worker_steps;
 mod workers;
+mod zone;
 
 use std::sync::Arc;
 
@@ -111,6 +112,7 @@ pub(crate) use worker_history::{NumberedOutage, WorkerPast, read_pasts, write_re
 pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
 #[doc(hidden)]
 pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
+pub(crate) use zone::{LeaseDoubt, SECOND_LOOK};
 
 use crate::model::QueueFacts;
 use crate::postgres::Param;
@@ -291,6 +293,7 @@ impl Queue {
         let (a, b) = (&*self.inner, &*other.inner);
         (&a.profile, &a.sequence, &a.missing, &a.pauses) == (&b.profile, &b.sequence, &b.missing, &b.pauses)
             && a.library == b.library
+            && a.completed.zone == b.completed.zone
             && self.facts() == other.facts()
             && self.all_statements() == other.all_statements()
     }

@@ -253,7 +253,7 @@ impl Queue {
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
-        let (trusted, extras, pauses, sequence) = join!(
+        let (trusted, extras, mut pauses, sequence) = join!(
             session.ensure_trusted(Used::Read(&relation)),
             batch.extras.get_or_try_init(|| Extras::find(session, &batch.relations)),
             find_pauses(session, &profile),
@@ -268,6 +268,8 @@ impl Queue {
         if let Some(library) = &mut profile.library {
             let met = find_met_conditions(session, library).await?;
             library.keep_fitting(&met);
+            // Their SQL has its zone only now.
+            pauses = pauses.and(library.pauses.clone());
         }
         let types = table.types(&profile, extras);
         let (library, missing) = match profile.library.clone() {
@@ -346,7 +348,11 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
     }
     let guessed = draft.profile();
     let of_library = find_library_table(session, &guessed.schema, &guessed.table).await?;
-    Ok(Profile { name: named.name, ..of_library.unwrap_or(guessed) })
+    let mut profile = Profile { name: named.name, ..of_library.unwrap_or(guessed) };
+    if let Some(zone) = named.layout.and_then(|layout| layout.zone) {
+        profile.configure_zone(&zone);
+    }
+    Ok(profile)
 }
 
 /// The profile's `only_if` conditions that are true in this database.

@@ -150,6 +150,7 @@ impl Queue {
             library: old.library.clone(),
             pauses: old.pauses.clone(),
             types: old.types.clone(),
+            completed: old.completed.clone(),
             sequence: old.sequence.clone(),
             refused: Default::default(),
             postponed: Default::default(),

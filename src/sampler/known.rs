@@ -1,8 +1,9 @@
 //! What a sampler finds out once about a database: the server's details, and the queues.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
+use futures_util::future::try_join_all;
 use tokio::join;
 
 use super::server_figures::{self, ReadOnlyDefault};
@@ -11,7 +12,7 @@ use super::standby;
 use crate::model::{Reading, Role, Server, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, CatalogStamp, Found, Listing, Queue, QueueError};
+use crate::queue::{self, BATCH, CatalogStamp, Found, Listing, Queue, QueueError};
 
 pub(super) struct Known {
     pub server: Server,
@@ -78,6 +79,25 @@ impl Known {
             unlisted: listing.unlisted,
         };
         Ok(Self { server, queues, read_only_default, listing, stamp: stamp.ok(), release_warnings })
+    }
+
+    /// The names of the queues whose rows now call for another time zone. `until` says how long to wait for a queue's
+    /// new rows.
+    pub(super) async fn in_other_zones(
+        &self,
+        session: &Session,
+        until: impl Fn(&Queue) -> Instant,
+    ) -> Result<Vec<String>, Error> {
+        let mut names = Vec::new();
+        for batch in self.queues.chunks(BATCH) {
+            let looks = try_join_all(batch.iter().map(|queue| queue.has_other_zone(session, until(queue))));
+            for (queue, has_other_zone) in batch.iter().zip(looks.await?) {
+                if has_other_zone {
+                    names.push(queue.name().to_owned());
+                }
+            }
+        }
+        Ok(names)
     }
 
     /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting

@@ -20,6 +20,7 @@ const LIST_AT_LEAST_EVERY: Duration = Duration::from_secs(30);
 /// The stamp of the catalog misses a renamed or dropped column.
 const LIST_ANYWAY_AFTER: Duration = Duration::from_secs(120);
 const QUEUES_CHANGED: &str = "the list of queues has changed";
+const TIMES_CHANGED: &str = "the rows show how the table keeps its times";
 
 /// An open session, the server's details, and the queues that were found.
 pub(super) struct Opened {
@@ -35,7 +36,8 @@ pub(super) struct Opened {
 }
 
 impl Opened {
-    /// Fails if a table has come or gone since the session started. Checks only every few seconds, unless `at_once`.
+    /// Fails if a table has come or gone since the session started, or if its rows call for another time zone. Checks
+    /// only every few seconds, unless `at_once`.
     pub(super) async fn ensure_same_tables(&mut self, at_once: bool) -> Result<(), Error> {
         if self.live_profiles.as_ref().is_some_and(|live| live.has_changed().unwrap_or(false)) {
             return Err(Error::Changed("a profile has changed"));
@@ -45,11 +47,13 @@ impl Opened {
             return Ok(());
         }
         let listed = self.list_if_changed(at_once).await;
+        let in_other_zones = self.known.in_other_zones(&self.session, |_| began).await?;
         let pause = (began.elapsed() * LIST_SHARE).clamp(LIST_EVERY, LIST_AT_LEAST_EVERY);
         self.list_again_at = Instant::now() + pause;
         match listed {
             Ok(Some(listing)) if listing != self.known.listing => Err(Error::Changed(QUEUES_CHANGED)),
             Err(e) if e.is_session_lost() => Err(e),
+            _ if !in_other_zones.is_empty() => Err(Error::Changed(TIMES_CHANGED)),
             _ => Ok(()),
         }
     }
@@ -92,7 +96,7 @@ impl Opened {
                 return Err(Error::Changed("the indexes have changed"));
             }
             if now.missing_figures().knows_more_than(before.missing_figures()) {
-                return Err(Error::Changed("the rows show how the table keeps its times"));
+                return Err(Error::Changed(TIMES_CHANGED));
             }
             if now.channels().any(|channel| before.channels().all(|known| known != channel)) {
                 return Err(Error::Changed("found a new wake-up channel"));

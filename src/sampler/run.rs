@@ -160,6 +160,18 @@ impl Sampler {
         self.open.ensure_same_tables(false).await
     }
 
+    /// The queues whose rows now call for another time zone. Waits until `until` for new rows of those that look `late`.
+    pub(crate) async fn in_other_zones(
+        &self,
+        late: &[String],
+        until: Instant,
+    ) -> Result<Vec<String>, Error> {
+        let until = |queue: &Queue| {
+            if late.iter().any(|name| name == queue.name()) { until } else { Instant::now() }
+        };
+        self.open.known.in_other_zones(&self.open.session, until).await
+    }
+
     /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
         self.passes += 1;

@@ -43,4 +43,5 @@ mod pauses;
 mod profile;
 mod roles;
 mod secrets;
+mod time_zones;
 mod verdicts;

@@ -8,11 +8,12 @@ use crate::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
-const NOT_IN_THE_EXAMPLE: [&str; 20] = [
+const NOT_IN_THE_EXAMPLE: [&str; 21] = [
     "limits.shop.longest_run = '1h'",
     "limits.shop.oldest_ready = '1h'",
     "limits.shop.on_demand = true",
     "limits.shop.rescue_after = '1h'",
+    "limits.shop.zone = 'Europe/Berlin'",
     "alerts.notify = 'bell'",
     "keys.backlog = 'F5'",
     "keys.claim-plan = 'F5'",

@@ -4,8 +4,8 @@
 //! computed states, one table per state, and leases by heartbeat or advisory lock therefore need no special code. Any
 //! string may use placeholders: `{schema}` is the quoted schema, `{schema_name}` the schema escaped for a literal,
 //! `{schema_literal}` the quoted schema escaped for a literal, `{table}` the qualified table, `{*}` the text matched by
-//! `*` in the table name, `{now}` the server's time in the form that the table uses, and `{rescue_after}` the interval
-//! `rescue.after`.
+//! `*` in the table name, `{now}` the server's time in the form that the table uses, `{zone}` the name of its zone, and
+//! `{rescue_after}` the interval `rescue.after`.
 
 use std::collections::BTreeMap;
 
@@ -54,8 +54,11 @@ pub struct Library {
     pub(in crate::queue) partner: Option<Partner>,
     /// The time zone of `timestamp without time zone` columns.
     pub zone: Option<String>,
-    /// A column that never holds a future time. If its type or its values show the zone, that replaces `zone`.
+    /// A column that never holds a future time, by default `job.created_at`. Its type or values may overrule `zone`.
     pub(in crate::queue) zone_by: Option<String>,
+    /// Whether `zone` is from the configuration, so that no other zone replaces it.
+    #[serde(skip)]
+    pub(in crate::queue) is_zone_configured: bool,
     /// A table with up to this many rows is read whole if it has no index, however often that takes.
     pub(in crate::queue) scan_up_to: Option<u32>,
     /// Whether to look for rows that are in none of the states.
@@ -319,8 +322,24 @@ impl Library {
         self.other_states.unwrap_or(self.is_of_application() && self.job.status.is_some())
     }
 
+    /// Whether its times may lack a zone.
+    pub(in crate::queue) fn has_zone(&self) -> bool {
+        self.zone.is_some() || self.zone_by.is_some()
+    }
+
+    /// The name of the column that shows the zone.
+    pub(in crate::queue) fn zone_column(&self) -> Option<&str> {
+        let created = self.job.created_at.as_deref().and_then(|sql| sql.strip_prefix("t."));
+        self.zone_by.as_deref().or(created.map(|name| name.trim_matches('"')))
+    }
+
     /// Makes everything unknown that depends on a time in the table.
     pub(in crate::queue) fn forget_times(&mut self, why: &str) {
+        if let Some(Trouble::Skipped(earlier)) = &self.unknown_times.due {
+            for reason in self.unknown.values_mut().filter(|reason| *reason == earlier) {
+                why.clone_into(reason);
+            }
+        }
         let by_time =
             self.states.iter().filter(|(_, rows)| rows.iter().any(|row| row.condition.contains("now()")));
         self.unknown.extend(by_time.map(|(state, _)| (*state, why.to_owned())));
@@ -330,6 +349,9 @@ impl Library {
         (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
         self.history.clear();
+        // Both judge workers by their heartbeats.
+        self.workers = None;
+        self.blocked.clear();
     }
 
     /// An `[index]` section that suggests the same index for every figure.
@@ -358,8 +380,8 @@ impl Library {
     /// Converts a timestamp from the table to `timestamptz`.
     pub fn to_timestamptz(&self, time: &str) -> String {
         match &self.zone {
-            Some(zone) => format!("(({time}) at time zone {})", quote_literal(zone)),
-            None => format!("({time})::timestamptz"),
+            Some(zone) if time != NO_TIME => format!("(({time}) at time zone {})", quote_literal(zone)),
+            _ => format!("({time})::timestamptz"),
         }
     }
 

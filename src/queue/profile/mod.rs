@@ -42,7 +42,7 @@ pub use layout::AttemptsCount;
 pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Conditions, Role, STATES, UNITS};
 pub(in crate::queue) use layout_actions::MAX_ATTEMPTS;
-pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity, unclear_clock};
+pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub(in crate::queue) use library::{NO_TIME, UnknownTimes};
@@ -268,6 +268,21 @@ impl Profile {
             clean(rescue.assumed.as_ref()?),
             library.profile_name,
         ))
+    }
+
+    /// Sets the zone of all times without one. Returns whether the profile can have such times.
+    pub(crate) fn configure_zone(&mut self, zone: &str) -> bool {
+        if let Some(library) = &mut self.library {
+            if !library.has_zone() && !library.is_of_application() {
+                return false;
+            }
+            (library.zone, library.is_zone_configured) = (Some(zone.to_owned()), true);
+            return true;
+        }
+        let Some(layout) = &mut self.layout else { return false };
+        layout.zone = Some(zone.to_owned());
+        layout.times.retain(|_, clock| UNITS.iter().any(|(unit, _)| unit == clock));
+        true
     }
 
     /// The name of the library that the table belongs to; `None` for a plain profile.

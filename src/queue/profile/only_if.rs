@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{ActionSql, Library};
+use crate::model::Trouble;
 
 /// The refusal of an action whose condition is false, if the profile has no other statement for it.
 const NOT_HERE: &str = "this version of the library's schema lacks something that the action needs";
@@ -34,7 +35,10 @@ impl Library {
         for sources in self.states.values_mut().chain(self.mover.iter_mut().map(|mover| &mut mover.rows)) {
             sources.retain(|source| fits(&source.only_if));
         }
-        self.unknown.retain(|state, _| self.states.get(state).is_none_or(Vec::is_empty));
+        let lacks_zone =
+            |why: &str| matches!(&self.unknown_times.due, Some(Trouble::Skipped(due)) if due == why);
+        self.unknown
+            .retain(|state, why| self.states.get(state).is_none_or(Vec::is_empty) || lacks_zone(why));
         self.history.retain(|history| fits(&history.only_if));
         self.job_log.retain(|log| fits(&log.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));

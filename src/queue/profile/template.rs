@@ -2,13 +2,15 @@
 
 use super::partner::{PARTNER, PARTNER_LITERAL};
 use super::{Library, Profile, RowSource};
-use crate::text::{change_strings, qualified, quote_ident};
+use crate::text::{change_strings, qualified, quote_ident, quote_literal};
 
 /// Placeholder for a job's id until a statement is built. No PostgreSQL identifier can contain a NUL.
 pub(in crate::queue) const JOB_ID: &str = "\0";
 
 /// Placeholder for the present, until the zone of the table is known.
 const NOW: &str = "\0now\0";
+/// Placeholder for the name of that zone.
+const ZONE: &str = "\0zone\0";
 
 impl Profile {
     /// Whether each queue has its own table, named after it.
@@ -72,7 +74,8 @@ impl Library {
             ("{partner}", PARTNER.to_owned()),
             ("{partner_literal}", PARTNER_LITERAL.to_owned()),
             ("{*}", star.to_owned()),
-            ("{now}", if self.zone_by.is_some() { NOW.to_owned() } else { self.now() }),
+            ("{now}", if self.has_zone() { NOW.to_owned() } else { self.now() }),
+            ("{zone}", if self.has_zone() { ZONE.to_owned() } else { self.zone_sql() }),
             ("{id}", JOB_ID.to_owned()),
         ];
         let mut all = serde_json::to_value(self).ok()?;
@@ -81,17 +84,22 @@ impl Library {
         change_strings(&mut all, &|text| {
             Some(fill_placeholders(&fill_placeholders(text, &pieces), &names))
         });
-        serde_json::from_value(all).ok()
+        Some(Self { is_zone_configured: self.is_zone_configured, ..serde_json::from_value(all).ok()? })
     }
 
-    /// Gives a profile with `zone_by` its zone.
+    /// Gives a profile with `zone` or `zone_by` the zone that was found.
     pub(in crate::queue) fn set_zone(&mut self, zone: Option<String>) {
         self.zone = zone;
         let (now, mut all) = (self.now(), serde_json::to_value(&*self).unwrap_or_default());
-        change_strings(&mut all, &|text| text.contains(NOW).then(|| text.replace(NOW, &now)));
+        let zone = self.zone_sql();
+        change_strings(&mut all, &|text| Some(text.replace(NOW, &now).replace(ZONE, &zone)));
         if let Ok(filled) = serde_json::from_value(all) {
             *self = filled;
         }
+    }
+
+    fn zone_sql(&self) -> String {
+        self.zone.as_deref().map_or_else(|| "current_setting('TimeZone')".to_owned(), quote_literal)
     }
 
     /// The condition that finds the job whose id this SQL expression returns.

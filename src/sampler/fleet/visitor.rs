@@ -114,7 +114,14 @@ impl Reader for Visitor<'_> {
     }
 
     async fn read(&mut self, session: &Session) -> Result<Option<Visit>, QueueError> {
+        let was_search_due = self.is_search_due();
         self.follow_catalog(session).await?;
+        if let Some(known) = self.known.as_ref().filter(|_| !was_search_due)
+            && !known.in_other_zones(session, |_| Instant::now()).await?.is_empty()
+        {
+            self.searched = self.searched.map(|(stamp, _)| (stamp, Instant::now()));
+            Box::pin(self.follow_catalog(session)).await?;
+        }
         let Some(queues) = self.known.as_ref().map(|known| known.queues.clone()) else { return Ok(None) };
         self.passes += 1;
         let (mut samples, mut backlogs) = (Vec::new(), Vec::new());

@@ -1,0 +1,104 @@
+//! What the latest times of a table say about their zone. No I/O.
+//!
+//! Times are seconds since 1970, with a time without a zone read as UTC. So a row that was written just now is ahead of
+//! the present by the offset of its zone.
+
+use super::offsets;
+
+/// This many rows in the future aren't an accident.
+pub(super) const SEVERAL: usize = 3;
+/// The clocks of the server and the application may be this many seconds apart.
+const SKEW: f64 = 120.0;
+/// A time that's at most this old in some zone may have been written just now.
+const RECENT: f64 = 300.0;
+/// A time that's this far ahead is more than a wrong clock.
+const FUTURE: f64 = 600.0;
+
+/// All that the looks at one table have shown.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Evidence {
+    now: f64,
+    /// The offsets of the zones in question.
+    pub offsets: Vec<i32>,
+    /// Up to [`SEVERAL`] times of the last look, the latest first.
+    latest: Vec<f64>,
+    /// The latest time of all looks.
+    newest: Option<f64>,
+    /// The offset by which that time was the present when it was first seen.
+    present_in: Option<i32>,
+    /// Whether the same held for the time before it.
+    keeps_arriving: bool,
+}
+
+impl Evidence {
+    /// `latest` is `None` if the rows couldn't be read.
+    pub(super) fn add(&mut self, now: f64, offsets: Vec<i32>, latest: Option<Vec<f64>>) {
+        // When summer time begins or ends, the same zone has another offset.
+        if self.offsets.len() == offsets.len() && self.offsets != offsets {
+            *self = Self::default();
+        }
+        (self.now, self.offsets) = (now, offsets);
+        let Some(latest) = latest else { return };
+        self.latest = latest;
+        let Some(time) = self.latest_in_any_zone() else { return };
+        if self.newest.is_some_and(|newest| time <= newest) {
+            return;
+        }
+        self.newest = Some(time);
+        let is_present = |offset: &i32| (-RECENT..SKEW).contains(&(time - now - f64::from(*offset)));
+        if let Some(offset) = offsets::all().find(is_present) {
+            self.keeps_arriving = self.present_in == Some(offset);
+            self.present_in = Some(offset);
+        }
+    }
+
+    /// Leaves out times that are in the future everywhere.
+    fn latest_in_any_zone(&self) -> Option<f64> {
+        self.latest.iter().copied().find(|time| *time < self.now + f64::from(offsets::LARGEST) + SKEW)
+    }
+
+    pub(super) fn contradicts(&self, offset: i32) -> bool {
+        let is_ahead = |time: &f64| *time > self.now + f64::from(offset) + FUTURE;
+        self.latest.len() > 1 && self.latest.iter().all(is_ahead)
+            || self.keeps_arriving && self.present_in != Some(offset)
+    }
+
+    /// The positions of the zones that may still apply. More than one means that the rows don't settle it.
+    pub(super) fn possible(&self) -> Vec<usize> {
+        let mut possible: Vec<usize> = Vec::new();
+        for (at, offset) in self.offsets.iter().enumerate() {
+            if !self.contradicts(*offset) && !self.offsets[..at].contains(offset) {
+                possible.push(at);
+            }
+        }
+        let latest = self.latest_in_any_zone().unwrap_or(f64::MIN);
+        let is_past = |at: &usize| latest < self.now + f64::from(self.offsets[*at]) + SKEW;
+        if possible.iter().any(is_past) {
+            possible.retain(is_past);
+        }
+        let is_present = |at: &usize| self.present_in == Some(self.offsets[*at]);
+        if possible.iter().any(is_present) {
+            possible.retain(is_present);
+        }
+        possible
+    }
+
+    /// The offset with which rows arrive, or else the smallest one that leaves none in the future.
+    pub(super) fn fitting_offset(&self) -> Option<i32> {
+        if self.keeps_arriving {
+            return self.present_in;
+        }
+        let ahead = self.latest_in_any_zone()? - self.now;
+        offsets::all().filter(|offset| ahead < f64::from(*offset) + SKEW).min()
+    }
+
+    /// The offset by which the newest row was written just now, if that's west of this one. Old rows look the same.
+    pub(super) fn hint_west_of(&self, offset: i32) -> Option<i32> {
+        self.present_in.filter(|present| *present < offset)
+    }
+
+    /// Whether one or two more rows could contradict this offset.
+    pub(super) fn is_worth_waiting(&self, offset: i32) -> bool {
+        !self.keeps_arriving && (self.newest.is_none() || self.hint_west_of(offset).is_some())
+    }
+}
