@@ -6,9 +6,10 @@ use serde_json::json;
 use super::settings::same_queue;
 use super::{Connect, Failure, Outcome, first_contact, print, sampler_setup};
 use crate::diagnosis::why_job_waits::describe_cause;
-use crate::model::{Backlog, Cause, Causes};
+use crate::model::{Backlog, Cause, Causes, JobAction};
+use crate::queue::Queue;
 use crate::sampler::SlowSampler;
-use crate::text::{count, counted, quote_shell};
+use crate::text::{clean, count, counted, quote_shell};
 
 #[derive(Debug, Args)]
 pub struct FailuresArgs {
@@ -22,12 +23,14 @@ pub struct FailuresArgs {
 pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
     let mut setup = sampler_setup(connect, args.conninfo)?;
     let settings = setup.conninfo.settings().to_vec();
-    let backlogs = match SlowSampler::new(setup.clone()).pass().await {
+    let mut sampler = Box::new(SlowSampler::new(setup.clone()));
+    let backlogs = match sampler.pass().await {
         Ok(backlogs) => backlogs,
         Err(error) => {
             let failure = Failure::of_opening(error, &setup.conninfo);
             first_contact::add_guesses(connect, &mut setup, failure).await?;
-            Box::pin(SlowSampler::new(setup).pass()).await?
+            *sampler = SlowSampler::new(setup);
+            Box::pin(sampler.pass()).await?
         }
     };
     if args.json {
@@ -44,9 +47,26 @@ pub(super) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
             .collect();
         return print(&format!("{:#}\n", json!(all)));
     }
-    backlogs
-        .iter()
-        .try_for_each(|backlog| print(&as_text(backlog, &same_queue(connect, &settings, &backlog.queue))))
+    for backlog in &backlogs {
+        let options = same_queue(connect, &settings, &backlog.queue);
+        print(&as_text(backlog, &options))?;
+        let has_failed = backlog.causes.value().is_some_and(|all| all.causes.iter().any(|c| c.jobs > 0));
+        if has_failed && let Some(queue) = sampler.queue(&backlog.queue) {
+            print(&format!("{}\n", how_to_retry(queue, &options)))?;
+        }
+    }
+    Ok(())
+}
+
+/// The command for a retry, or why pgwake would refuse it.
+fn how_to_retry(queue: &Queue, options: &str) -> String {
+    if let Some(why) = queue.why_read_only() {
+        return format!("cannot retry: {why}");
+    }
+    match queue.action_refusal(JobAction::Retry) {
+        Some(refusal) => clean(&refusal),
+        None => format!("to retry one carefully: pgwake job retry --careful --cause TEXT{options}"),
+    }
 }
 
 fn as_json(all: &Causes, cause: &Cause) -> serde_json::Value {
@@ -56,7 +76,7 @@ fn as_json(all: &Causes, cause: &Cause) -> serde_json::Value {
     json
 }
 
-/// `options` are appended to the suggested retry command, so that it targets this queue.
+/// `options` are appended to the suggested command, so that it targets this queue.
 fn as_text(backlog: &Backlog, options: &str) -> String {
     let queue = &backlog.queue;
     let Some(found) = backlog.causes.value() else {
@@ -91,5 +111,5 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
     {
         text += &format!("to see the first error in full: pgwake job {}{options}\n", quote_shell(id));
     }
-    text + &format!("to retry one carefully: pgwake job retry --careful --cause TEXT{options}\n")
+    text
 }

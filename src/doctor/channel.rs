@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::owner::Owner;
 use crate::export::event_text;
 use crate::model::{Check, Event};
 use crate::postgres::{self, Conninfo, Error, Session, sqlstate};
-use crate::queue::{self, Queue};
+use crate::queue::Queue;
 use crate::sampler::server_figures;
 use crate::text::{clean, percent, quote_ident};
 
@@ -18,7 +19,12 @@ pub(super) async fn test_wakeup(
     queues: &[Queue],
 ) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "wake-ups";
-    let probe = match postgres::test_wake_up(session, conninfo, &queue::channels(queues)).await {
+    // A library decides what its own wake-ups carry.
+    let own = queues.iter().filter(|queue| !Owner::of(queue).is_library());
+    let channels: Vec<String> = own.flat_map(Queue::channels).map(str::to_owned).collect();
+    let only_polls = |queue: &Queue| Owner::of(queue) != Owner::Pgwake && queue.channel().is_none();
+    let is_unneeded = !queues.is_empty() && queues.iter().all(only_polls);
+    let probe = match postgres::test_wake_up(session, conninfo, &channels).await {
         Err(e) if e.sqlstate() == Some(sqlstate::READ_ONLY) => {
             return Ok(vec![Check::unknown(CHECK, "a standby doesn't support LISTEN and NOTIFY")]);
         }
@@ -35,6 +41,7 @@ pub(super) async fn test_wakeup(
                 .advice("check the network and the load of the server")
         }
         Some(ms) => Check::pass(CHECK, format!("a test wake-up took {ms:.2} ms")),
+        None if is_unneeded => Check::pass(CHECK, "they don't arrive here, but no queue has a channel"),
         None => Check::fail(
             CHECK,
             if probe.shared {
@@ -48,6 +55,8 @@ pub(super) async fn test_wakeup(
     out.push(if conninfo.listens_elsewhere() {
         let address = conninfo.for_listening().address();
         Check::pass("pooler", format!("the LISTEN session goes directly to {address}"))
+    } else if probe.shared && is_unneeded {
+        Check::pass("pooler", "in transaction mode")
     } else if probe.shared {
         Check::warn("pooler", "in transaction mode: LISTEN doesn't work through it")
             .advice("give workers and the dashboard the server's own address with --listen")
@@ -55,7 +64,7 @@ pub(super) async fn test_wakeup(
         Check::pass("pooler", if session.is_behind_pooler() { "in session mode" } else { "none" })
     });
     let long = probe.others.into_iter().filter_map(|wake| event_text(&Event::Wake(wake)));
-    let advice = "workers read the table, so send only 'ready'";
+    let advice = "if your workers read the job from the table, send only 'ready'";
     out.extend(long.map(|text| Check::warn("payloads", text).advice(advice)));
     Ok(out)
 }
@@ -81,25 +90,31 @@ pub(super) fn queue_channel(queue: &Queue) -> Check {
     const CHECK: &str = "channel";
     match queue.channel() {
         Some(channel) => Check::pass(CHECK, clean(&quote_ident(channel))),
+        None if Owner::of(queue) != Owner::Pgwake => {
+            Check::pass(CHECK, "none in the profile: its workers find jobs in their own way")
+        }
         None => Check::warn(CHECK, "the profile has none: jobs wait for the fallback scan")
             .advice("set channel in the profile, and notify it when you add jobs"),
     }
 }
 
 pub(super) fn shared_channels(queues: &[Queue]) -> Vec<Check> {
-    let mut by_channel: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut by_channel: BTreeMap<&str, Vec<&Queue>> = BTreeMap::new();
     for queue in queues {
         if let Some(channel) = queue.channel() {
-            by_channel.entry(channel).or_default().push(queue.name());
+            by_channel.entry(channel).or_default().push(queue);
         }
     }
-    by_channel
-        .into_iter()
-        .filter(|(_, names)| names.len() > 1)
-        .map(|(channel, names)| {
+    let mut out = Vec::new();
+    for (channel, sharing) in by_channel {
+        // A library chooses its own channel.
+        let Some(own) = sharing.iter().rfind(|queue| !Owner::of(queue).is_library()) else { continue };
+        if sharing.len() > 1 {
+            let names: Vec<&str> = sharing.iter().map(|queue| queue.name()).collect();
             let (channel, names) = (clean(&quote_ident(channel)), names.join(" and "));
             let text = format!("{channel} is shared by {names}: their workers wake for each other's jobs");
-            Check::warn("channels", text).advice("give each queue its own channel")
-        })
-        .collect()
+            out.push(Check::warn("channels", text).advice(format!("give {} its own channel", own.name())));
+        }
+    }
+    out
 }

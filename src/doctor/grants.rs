@@ -12,9 +12,12 @@ const READ_TABLES: &[&str] = &["workers", "releases", "actions", "scratch"];
 /// Tables that record the changes people make to jobs.
 const AUDIT_TABLES: &[&str] = &["releases", "actions"];
 
+/// Selects the role, and whether this database has pgwake's own queues.
+const ROLE: &str = "select session_user::text, exists (select from pg_namespace where nspname = 'pgwake')";
+
 /// Warns about a role with more rights than pgwake needs.
 pub(super) async fn role(session: &Session) -> Result<Check, Error> {
-    let row = session.query_one("select session_user::text", &[]).await?;
+    let row = session.query_one(ROLE, &[]).await?;
     let name = quote_ident(&clean(row.field(0)?));
     if !session.is_powerful() {
         return Ok(Check::pass("role", name));
@@ -22,7 +25,12 @@ pub(super) async fn role(session: &Session) -> Result<Check, Error> {
     let risk = format!(
         "{name} has far more rights than pgwake needs: tables, views and policies of other roles could run code with them"
     );
-    let advice = "run pgwake migrate --print-roles | psql, then connect as a member of pgwake_watcher, or of pgwake_operator to change jobs";
+    let has_schema: bool = row.field(1)?;
+    let advice = if has_schema {
+        "run pgwake migrate --print-roles | psql, then connect as a member of pgwake_watcher, or of pgwake_operator to change jobs"
+    } else {
+        "create a role with pg_read_all_stats, and run pgwake doctor as that role to see the grants that it needs"
+    };
     Ok(Check::warn("role", risk).advice(advice))
 }
 

@@ -4,6 +4,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::or_pass;
+use super::owner::Owner;
 use crate::model::Check;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
@@ -61,7 +62,7 @@ pub(super) async fn ids(session: &Session, queue: &Queue) -> Result<Vec<Check>, 
     for row in &rows {
         let counter = Counter::read(row)?;
         let position = counter.position(session).await?;
-        out.extend(counter.running_out(&position));
+        out.extend(counter.running_out(&position, Owner::of(queue)));
         out.extend(counter.behind(&position));
         if counter.is_own && !counter.may_use {
             let text = format!("not fully checked: this role may not read {}", clean(&counter.sequence));
@@ -116,7 +117,7 @@ impl Counter {
         Ok(Position { last: row.field(0)?, next_taken: row.field(1)?, largest: row.field(2)? })
     }
 
-    fn running_out(&self, position: &Position) -> Option<Check> {
+    fn running_out(&self, position: &Position, owner: Owner<'_>) -> Option<Check> {
         let narrowest = self.stores.iter().min_by_key(|store| store.max)?;
         // A sequence that counts down is mirrored.
         let sign = i128::from(self.increment.signum());
@@ -147,6 +148,11 @@ impl Counter {
             clean(&format!("the sequence {sequence} has {left} left, and {cause}: then inserts fail"));
         let check =
             if share < NEARLY_NONE_LEFT { Check::fail(CHECK, text) } else { Check::warn(CHECK, text) };
+        if let Owner::Library(library) = owner {
+            return Some(check.advice(format!(
+                "look for a migration of {library} that allows more ids; a change by hand can break its code"
+            )));
+        }
         Some(self.with_more_room(check, stop.and(position.largest)))
     }
 

@@ -5,12 +5,14 @@
 mod channel;
 mod grants;
 mod ids;
+mod owner;
 mod partitions;
 mod queue_checks;
 mod retention;
 mod schema;
 mod server;
 mod settings;
+mod triggers;
 
 use std::time::Duration;
 
@@ -25,7 +27,8 @@ use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 use crate::sampler::server_figures;
-use crate::text::{clean_block, printable_sql};
+use crate::sampler::unknown_tables::find_tables;
+use crate::text::{clean_block, printable_sql, quote_shell};
 
 const STATEMENT: Duration = Duration::from_secs(2);
 /// Time limit of one check with all its statements.
@@ -72,7 +75,7 @@ pub async fn run_checks(
         }
         checks.run("invalid indexes", queue_checks::invalid_indexes(session, queue)).await;
         checks.run("time columns", queue_checks::time_columns(session, queue)).await;
-        checks.run("triggers", queue_checks::triggers(session, queue)).await;
+        checks.run("triggers", triggers::triggers(session, queue)).await;
         if queue.profile().library.is_none() {
             checks.run("unclaimable jobs", queue_checks::unclaimable_jobs(session, queue)).await;
         }
@@ -174,9 +177,7 @@ impl Checks<'_> {
             }
         }
         if self.lost.is_none() && queues.is_empty() && !self.found.iter().any(|f| f.queue.is_some()) {
-            let text = "this database has no queue that pgwake knows";
-            let advice = "create one with pgwake migrate, or describe your own table with --profile";
-            self.found.push(Check::fail("queue", text).advice(advice));
+            self.found.push(no_queue(self.session).await);
         }
         queues
     }
@@ -204,6 +205,19 @@ impl Checks<'_> {
         }
         self.found
     }
+}
+
+/// Reports that no profile fits. People who have a table of their own don't need another queue.
+async fn no_queue(session: &Session) -> Check {
+    let check = Check::fail("queue", "this database has no queue that pgwake knows");
+    let found = timeout(CHECK, find_tables(session, &[], &[])).await;
+    if let Ok(Ok(found)) = found
+        && let Some(draft) = found.sure().next()
+    {
+        let table = quote_shell(&draft.table());
+        return check.advice(format!("{table} looks like a queue: check it with --table {table}"));
+    }
+    check.advice("name a table of your own with --table or --profile; to start a new, empty queue, run pgwake migrate")
 }
 
 impl From<Check> for Vec<Check> {

@@ -5,6 +5,7 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::owner::Owner;
 use crate::model::Check;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
@@ -52,7 +53,7 @@ pub(super) async fn default_partitions(session: &Session, queue: &Queue) -> Resu
     let rows = session.query(DEFAULTS, &[(&queue.profile().relation(), Type::TEXT)]).await?;
     let mut out = Vec::new();
     for row in &rows {
-        out.push(DefaultPartition::read(row)?.check(session).await?);
+        out.push(DefaultPartition::read(row)?.check(session, Owner::of(queue)).await?);
     }
     Ok(out)
 }
@@ -70,7 +71,7 @@ impl DefaultPartition {
         })
     }
 
-    async fn check(&self, session: &Session) -> Result<Check, Error> {
+    async fn check(&self, session: &Session, owner: Owner<'_>) -> Result<Check, Error> {
         let name = clean(&self.relation);
         let (mark, rows) = if self.may_read {
             let sql = format!("select count(*) from (select from {} limit {MOST_ROWS}) r", self.relation);
@@ -87,6 +88,12 @@ impl DefaultPartition {
             "{mark}{} in the default partition {name}: a partition for their range can't be made",
             counted(rows.unsigned_abs(), "row")
         );
+        if let Owner::Library(library) = owner {
+            return Ok(Check::warn(CHECK, text).advice(format!(
+                "check that the maintenance that makes partitions for {library} runs, and let it move the rows \
+                 (with pg_partman: partition_data_proc)"
+            )));
+        }
         let sql = if mark.is_empty() { self.move_rows(session).await? } else { Vec::new() };
         let advice = match sql.is_empty() {
             true => {

@@ -1,8 +1,9 @@
-//! Checks of one queue: its table, indexes, triggers, workers and leases.
+//! Checks of one queue: its table, indexes, workers and leases.
 
 use tokio_postgres::types::Type;
 
 use super::or_pass;
+use super::owner::Owner;
 use crate::model::{Check, VERSION};
 use crate::postgres::{Error, Fields, Session, sqlstate};
 use crate::queue::{self, Queue};
@@ -18,9 +19,13 @@ pub(super) async fn row_security(session: &Session, queue: &Queue) -> Result<Che
     let sql = "select row_security_active(to_regclass($1)), current_user::text";
     let row = session.query_one(sql, &[(&queue.profile().relation(), Type::TEXT)]).await?;
     let role = quote_ident(row.field(1)?);
+    let advice = match Owner::of(queue) {
+        Owner::Library(_) => "ask a superuser to run",
+        _ => "add a policy that shows it all rows, or ask a superuser to run",
+    };
     Ok(if row.field(0)? {
         Check::warn("row security", "active: this role may not see all jobs, so counts may be partial")
-            .advice("add a policy that shows it all rows, or ask a superuser to run")
+            .advice(advice)
             .sql(format!("alter role {role} bypassrls;"))
     } else {
         Check::pass("row security", "not active for this role")
@@ -41,9 +46,9 @@ pub(super) async fn claim_index(session: &Session, queue: &Queue) -> Result<Chec
     Ok(check.sql_all(missing))
 }
 
-/// Suggests a DDL statement, except for another library's table, which only that library's migrations should change.
+/// Suggests a DDL statement only where it's known that no worker minds.
 fn ddl(queue: &Queue, statement: String) -> Vec<String> {
-    if queue.profile().library.is_some() { Vec::new() } else { vec![statement] }
+    if Owner::of(queue) == Owner::Pgwake { vec![statement] } else { Vec::new() }
 }
 
 pub(super) async fn invalid_indexes(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
@@ -66,32 +71,6 @@ pub(super) async fn invalid_indexes(session: &Session, queue: &Queue) -> Result<
     Ok(or_pass(out, CHECK, "none"))
 }
 
-pub(super) async fn triggers(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
-    const CHECK: &str = "triggers";
-    let relation = queue.profile().relation();
-    let mut out = Vec::new();
-    for (t, is_disabled) in queue.raw_notify_triggers(session).await? {
-        let (name, quoted) = (clean(&t.name), quote_ident(&t.name));
-        let warn = |text: &str| Check::warn(CHECK, format!("{name} {text}"));
-        out.push(match (is_disabled, t.carries_row) {
-            (false, true) => warn("sends the row in the notification: adding a job over 8000 bytes fails")
-                .advice("send an empty payload, as workers read the table; until then, disable it")
-                .sql_all(ddl(queue, format!("alter table {relation} disable trigger {quoted};"))),
-            (false, false) if t.per_row => {
-                warn("notifies once for each row: adding 1000 jobs can send 1000 notifications")
-                    .advice("make it a trigger FOR EACH STATEMENT")
-            }
-            (false, false) => continue,
-            (true, true) => warn("is disabled, and would send the row in the notification")
-                .advice("if nothing needs it, drop it")
-                .sql_all(ddl(queue, format!("drop trigger {quoted} on {relation};"))),
-            (true, false) => warn("is disabled: what it did for new jobs no longer happens")
-                .sql_all(ddl(queue, format!("alter table {relation} enable trigger {quoted};"))),
-        });
-    }
-    Ok(or_pass(out, CHECK, "no problem found"))
-}
-
 /// Finds columns of type `timestamp`, which each session reads in its own time zone.
 pub(super) async fn time_columns(session: &Session, queue: &Queue) -> Result<Check, Error> {
     const CHECK: &str = "time columns";
@@ -100,6 +79,9 @@ pub(super) async fn time_columns(session: &Session, queue: &Queue) -> Result<Che
         return Ok(Check::pass(CHECK, "all have a time zone"));
     }
     let shown: Vec<String> = names.iter().map(|n| clean(n)).collect();
+    if let Owner::Library(library) = Owner::of(queue) {
+        return Ok(Check::pass(CHECK, format!("{library} keeps {} without a time zone", shown.join(", "))));
+    }
     let text = format!(
         "no time zone in {}: each session reads them in its own zone, here {zone}. If sessions use different \
          zones, jobs start and leases expire hours early or late",
@@ -152,6 +134,7 @@ pub(super) async fn vacuum(session: &Session, queue: &Queue) -> Result<Vec<Check
     if queue.autovacuum_is_off(session).await? {
         out.push(
             Check::fail(CHECK, "autovacuum is switched off for this table: claims get slower and slower")
+                .advice("switch it on again, unless something else vacuums the table")
                 .sql_all(ddl(queue, format!("alter table {relation} reset (autovacuum_enabled);"))),
         );
     }
@@ -181,7 +164,12 @@ pub(super) async fn workers(session: &Session, queue: &Queue) -> Result<Check, E
     let rows = match queue::workers(session, queue.name()).await {
         Err(e) if e.sqlstate() == Some(sqlstate::UNDEFINED_TABLE) => {
             let text = "not checked: this database has no table pgwake.workers";
-            return Ok(Check::unknown(CHECK, text).advice("run pgwake migrate to create it"));
+            // For a table elsewhere, migrate would add two queues that nobody wants.
+            let advice = match queue.profile().schema.as_str() {
+                "pgwake" => "run pgwake migrate to create it",
+                _ => "workers don't need it; pgwake status shows whether jobs get done",
+            };
+            return Ok(Check::unknown(CHECK, text).advice(advice));
         }
         rows => rows?,
     };

@@ -108,7 +108,7 @@ pub fn event_text(event: &Event) -> Option<String> {
         Event::Listen(Listen::Deaf { why }) => format!("wake-ups can't arrive here, polling only: {why}"),
         Event::Listen(Listen::Off) => "no wake-up channel is configured, polling only".to_owned(),
         Event::Wake(Wake { channel, too_long: Some(bytes), .. }) => format!(
-            "a notification on {channel} carries {} bytes; send 128 at most, and no personal data",
+            "a notification on {channel} carries {} bytes; in your own code, send 128 at most, and no personal data",
             count(*bytes as u64)
         ),
         Event::Worker(event) => return worker_text(event),

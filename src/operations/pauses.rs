@@ -22,7 +22,12 @@ impl Operator {
     ) -> Result<Preview, QueueError> {
         let (session, queue) = self.open_queue(name).await?;
         let Some(table) = queue.pauses_table() else {
-            let why = "can't do that here: only queues in the schema pgwake can be paused, after pgwake migrate, and those of some libraries";
+            let why = match queue.profile().schema.as_str() {
+                "pgwake" => "can't do that here: the schema is too old for pauses; run pgwake migrate",
+                _ => {
+                    "can't do that here: only queues in the schema pgwake can be paused, and those of some libraries"
+                }
+            };
             return Err(Error::NotApplicable(why.to_owned()).into());
         };
         if let Some(why) = queue.pause_refusal(on) {

@@ -169,6 +169,11 @@ impl SlowSampler {
         }
     }
 
+    /// A queue that the last pass read.
+    pub(crate) fn queue(&self, name: &str) -> Option<&Queue> {
+        self.open.as_ref()?.known.queues.iter().find(|queue| queue.name() == name)
+    }
+
     /// Reads the figures of all queues. Fails only if there's no usable session.
     pub async fn pass(&mut self) -> Result<Vec<Backlog>, QueueError> {
         self.read(true).await

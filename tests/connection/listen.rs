@@ -359,5 +359,8 @@ async fn an_oversized_payload_is_reported_by_its_length_only() {
     assert_eq!(longest, Some(300));
     let text =
         pgwake::export::event_text(&Event::Wake(Wake { too_long: longest, ..wake("work") })).unwrap();
-    assert_eq!(text, "a notification on work carries 300 bytes; send 128 at most, and no personal data");
+    assert_eq!(
+        text,
+        "a notification on work carries 300 bytes; in your own code, send 128 at most, and no personal data"
+    );
 }

@@ -104,6 +104,11 @@ impl Driver {
         }
     }
 
+    /// The same installation, in another database.
+    pub fn in_database(&self, env: Vec<(String, String)>) -> Self {
+        Self { env, ..self.clone() }
+    }
+
     /// The same installation, with the script that the comparison of actions uses.
     pub fn for_actions(&self, env: Vec<(String, String)>) -> Result<Self, String> {
         if matches!(self.kind, Kind::Node) {

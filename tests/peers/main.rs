@@ -1,12 +1,16 @@
 //! Tests against real queue libraries. The figures that pgwake shows without any options must match the library's own
 //! counts. Then pgwake releases a killed worker's job, and the library's worker must run it exactly once more.
 //! For some libraries, every action is also compared with the library's own operation.
+//! Last, the library must still work after every statement that `doctor` prints for its tables.
 //! Run them with `tests/peers/run [--million] [--newest] [NAME[@RELEASE]…]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod actions;
+#[path = "../support/advice.rs"]
+mod advice;
 mod database;
+mod doctor;
 mod driver;
 mod million;
 mod newest;
@@ -149,6 +153,11 @@ fn one(
     if wanted.million && !is_older {
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));
     }
+    let followed = runtime.block_on(async {
+        let statements = doctor::ask(name, &conninfo, wanted.million).await?;
+        doctor::follow(&driver, &databases, &statements).await
+    });
+    row.found.push(("doctor's advice", followed));
     Ok(())
 }
 

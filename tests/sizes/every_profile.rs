@@ -3,6 +3,7 @@
 use pgwake::queue::profile::BUILTIN;
 use serde_json::Value;
 
+use crate::advice::statements;
 use crate::program::Ran;
 use crate::table::Reach::{Part, Whole};
 use crate::table::{CAP, SMALL, Table, assert_keeps_promise, json};
@@ -79,13 +80,8 @@ async fn running_jobs_are_listed(table: &Table) {
 }
 
 fn advised_indexes(table: &Table) -> Vec<String> {
-    let doctor = json(&table.run(Whole, &["doctor", "--json"]));
-    let findings = doctor["findings"].as_array().unwrap().iter();
-    let statements = findings.flat_map(|finding| finding["sql"].as_array().cloned().unwrap_or_default());
-    let mut indexes: Vec<String> = statements.map(|sql| sql.as_str().unwrap().to_owned()).collect();
+    let mut indexes = statements(&json(&table.run(Whole, &["doctor", "--json"])));
     indexes.retain(|sql| sql.starts_with("create index"));
-    indexes.sort();
-    indexes.dedup();
     indexes
 }
 

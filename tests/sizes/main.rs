@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+#[path = "../support/advice.rs"]
+mod advice;
 #[path = "../support/program.rs"]
 mod program;
 #[path = "../support/mod.rs"]
@@ -9,5 +11,6 @@ mod support;
 
 mod commands;
 mod every_profile;
+mod library_advice;
 mod table;
 mod watching;

@@ -94,7 +94,9 @@ async fn a_hung_heartbeat_does_not_keep_a_handler_running_past_its_lease() {
     nobody_works_on_a_job_of_another(Duration::from_millis(50)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+/// Another worker claims the job as soon as its lease ends, and the first handler must have stopped by then. Both
+/// workers run on one thread, so that a stall delays them alike.
+#[tokio::test]
 async fn a_stop_on_a_frozen_link_does_not_keep_a_handler_past_its_lease() {
     let bench = Bench::new().await;
     bench.insert(2).await;
@@ -102,8 +104,8 @@ async fn a_stop_on_a_frozen_link_does_not_keep_a_handler_past_its_lease() {
     let runs = Runs::default();
     let far = runs.clone();
     let endless = Do(move |_: Job| {
-        far.lock().unwrap().push(("begins", Instant::now()));
-        let ends = Ends(far.clone(), "ends");
+        far.lock().unwrap().push(("far begins", Instant::now()));
+        let ends = Ends(far.clone(), "far ends");
         async move {
             let _ends = ends;
             std::future::pending().await
@@ -113,17 +115,28 @@ async fn a_stop_on_a_frozen_link_does_not_keep_a_handler_past_its_lease() {
     let (lease, grace) = (sized(SHORT_LEASE, Duration::from_secs(2)), Duration::from_secs(3600));
     let short = config::WorkerSettings { lease, concurrency: 1, grace, ..settings() };
     let worker = Running::start(through(&proxy, &bench, short), endless);
-    wait_until("a job begins", DEADLINE, async || at(&runs, "begins")).await;
+    wait_until("a job begins", DEADLINE, async || at(&runs, "far begins")).await;
     proxy.hold(true);
     worker.stop.stop();
-    let ends = wait_until("the handler is stopped", DEADLINE, async || at(&runs, "ends")).await;
-    let over: f64 = bench
-        .text("select extract(epoch from clock_timestamp() - max(locked_until)) from pgwake.jobs")
-        .await
-        .parse()
-        .unwrap();
-    report("handler stopped after its lease", (over - ends.elapsed().as_secs_f64()) * 1000.0);
+    let asked = Instant::now();
+    let left = "select extract(epoch from max(locked_until) - clock_timestamp()) from pgwake.jobs";
+    let left: f64 = bench.text(left).await.parse().unwrap();
+    let held = bench.text("select min(id) from pgwake.jobs where status = 'running'").await;
+    let near = runs.clone();
+    let quick = Do(move |job: Job| {
+        if job.id == held {
+            near.lock().unwrap().push(("near begins", Instant::now()));
+        }
+        std::future::ready(Ok(()))
+    });
+    let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(short) }, quick);
+    bench.until_done(2).await;
+    let order: Vec<&str> = runs.lock().unwrap().iter().map(|(what, _)| *what).collect();
+    assert_eq!(order, ["far begins", "far ends", "near begins"]);
+    let stopped = at(&runs, "far ends").unwrap().saturating_duration_since(asked);
+    report("handler stopped after its lease", (stopped.as_secs_f64() - left) * 1000.0);
     proxy.hold(false);
+    other.stop().await;
     worker.stop().await;
 }
 
