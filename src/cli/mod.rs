@@ -329,15 +329,16 @@ fn profiles_of_target(connect: &Connect, target: Option<&Target>) -> Result<Vec<
             None => load_profile(name),
         })
         .collect::<Result<_, _>>()?;
+    let limits = settings::load(connect)?.settings.limits;
     for table in &connect.table {
-        found.push(Profile::to_guess(table, saved_profiles(connect)?));
+        let builtin = with_limits(queue::profile::all_builtin(), &limits);
+        found.push(Profile::to_guess(table, with_limits(saved_profiles(connect)?, &limits), builtin));
     }
     if found.is_empty() {
         found = known;
     } else {
         queue::profile::add_older_releases(&mut found, &known);
     }
-    let limits = settings::load(connect)?.settings.limits;
     set_rescue_times(&mut found, &limits)?;
     set_zones(&mut found, &limits)?;
     if let Some(queue) = &connect.queue {
@@ -387,6 +388,15 @@ fn known_profiles(connect: &Connect) -> Result<Vec<Profile>, Failure> {
         profile.optional = true;
     }
     Ok(known)
+}
+
+/// Profiles that may not be used at all, so that a setting that doesn't fit one is no error.
+fn with_limits(mut profiles: Vec<Profile>, limits: &[crate::model::Limits]) -> Vec<Profile> {
+    for limits in limits.chunks(1) {
+        let _ = set_rescue_times(&mut profiles, limits);
+        let _ = set_zones(&mut profiles, limits);
+    }
+    profiles
 }
 
 /// Applies `rescue_after` from the configuration file.

@@ -6,7 +6,7 @@ use tokio::try_join;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use super::profile::{Profile, all_builtin};
+use super::profile::Profile;
 use crate::model::MAX_QUEUES;
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::clean;
@@ -133,10 +133,11 @@ impl Listing {
 /// The built-in profile of a library's table, filled in. `None` if no library has such a table.
 pub(super) async fn find_library_table(
     session: &Session,
+    builtin: &[Profile],
     schema: &str,
     table: &str,
 ) -> Result<Option<Profile>, Error> {
-    let mut profiles = all_builtin();
+    let mut profiles = builtin.to_vec();
     profiles.retain(|profile| profile.schema.is_empty() || profile.schema == schema);
     for profile in &mut profiles {
         profile.schema = schema.to_owned();

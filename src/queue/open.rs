@@ -347,7 +347,8 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
         return Ok(Profile { name: named.name, ..profile });
     }
     let guessed = draft.profile();
-    let of_library = find_library_table(session, &guessed.schema, &guessed.table).await?;
+    let builtin = named.layout.as_ref().map_or(&[][..], |layout| &layout.builtin);
+    let of_library = find_library_table(session, builtin, &guessed.schema, &guessed.table).await?;
     let mut profile = Profile { name: named.name, ..of_library.unwrap_or(guessed) };
     if let Some(zone) = named.layout.and_then(|layout| layout.zone) {
         profile.configure_zone(&zone);

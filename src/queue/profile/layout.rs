@@ -116,6 +116,9 @@ pub struct Layout {
     /// With `is_only_a_name`: the saved profiles. One that fits the table is used instead of a guess.
     #[serde(skip)]
     pub(in crate::queue) saved: Vec<Profile>,
+    /// With `is_only_a_name`: the built-in profiles, with the user's settings for them.
+    #[serde(skip)]
+    pub(in crate::queue) builtin: Vec<Profile>,
 }
 
 /// SQL for what words and marker columns can't say.

@@ -42,13 +42,22 @@ impl Profile {
         Ok(profile)
     }
 
-    /// A profile that's guessed from the table when its queue is opened, unless one of the `saved` ones fits. The name
-    /// is written as in SQL.
-    pub(crate) fn to_guess(table: &str, saved: Vec<Self>) -> Self {
+    /// A profile that's guessed from the table when its queue is opened, unless a `saved` or a `builtin` one fits.
+    /// The name is written as in SQL.
+    pub(crate) fn to_guess(table: &str, saved: Vec<Self>, builtin: Vec<Self>) -> Self {
         let name = Some(clean(table));
         let (schema, table) = (Some(String::new()), table.to_owned());
-        Layout { name, schema, table, is_guessed: true, is_only_a_name: true, saved, ..Layout::default() }
-            .into_profile()
+        Layout {
+            name,
+            schema,
+            table,
+            is_guessed: true,
+            is_only_a_name: true,
+            saved,
+            builtin,
+            ..Layout::default()
+        }
+        .into_profile()
     }
 
     /// Finds a built-in profile by name. If there is none, treats the name as a file path.

@@ -59,7 +59,7 @@ impl Library {
             Some(text.replace(PARTNER, &name).replace(PARTNER_LITERAL, &literal))
         });
         if let Ok(filled) = serde_json::from_value(all) {
-            *self = filled;
+            *self = Self { is_zone_configured: self.is_zone_configured, ..filled };
         }
     }
 }
