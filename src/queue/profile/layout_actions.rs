@@ -240,6 +240,10 @@ impl<'a> LayoutSql<'a> {
             update.mark(Role::FinishedAt);
         }
         let mut action = update.into_action(&effect, "no column can be written");
+        if !self.shows_stops() {
+            let says = "marked failed like any other, which a retry of all failed jobs includes".to_owned();
+            action.outcomes.push(OutcomeRule { when: "true".to_owned(), says, only_if: None });
+        }
         if let Some(when) = self.ignores_markers().filter(|_| by_word.is_none()) {
             let why = "the profile has no word for failed or cancelled jobs".to_owned();
             action.skip.push(SkipRule { when, why, only_if: None });
