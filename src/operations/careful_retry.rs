@@ -39,6 +39,8 @@ struct Progress {
     failed: u64,
     /// Jobs of the current batch that haven't ended.
     waiting: u64,
+    /// Whether the session was lost while jobs were being changed.
+    is_unsure: bool,
     /// Why the retry ended early.
     stopped: Option<String>,
     history: HistoryWatch,
@@ -84,6 +86,7 @@ impl Progress {
         self.skipped += tally.handled.saturating_sub(tally.done);
         self.waiting = tally.done;
         if let Some(e) = tally.trouble {
+            self.is_unsure = e.is_session_lost();
             return Err(e);
         }
         let (succeeded, failed) = (self.succeeded, self.failed);
@@ -146,6 +149,8 @@ impl Progress {
             (self.skipped, "skipped, because they changed or were locked"),
         ];
         let parts = parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!(", {} {what}", count(*n)));
-        format!("{why}{} of {} jobs retried{}", count(retried), count(self.of), parts.collect::<String>())
+        let parts: String = parts.collect();
+        let unsure = if self.is_unsure { ", one more batch may have been committed" } else { "" };
+        format!("{why}{} of {} jobs retried{parts}{unsure}", count(retried), count(self.of))
     }
 }

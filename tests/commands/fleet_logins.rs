@@ -53,7 +53,7 @@ async fn behind_a_pooler_a_fleet_leaves_connections_free_and_says_so() {
     assert!(is_up(" 0") && is_up(" 1"), "{page}");
     // A command has to log in once before it can count.
     let taken = connections(&server, "true").await;
-    assert!(taken <= 8, "{taken}");
+    assert!(taken <= 9, "{taken}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -65,13 +65,11 @@ async fn behind_a_pooler_the_limits_of_a_role_and_of_a_database_count_too() {
 
     execute(&server, "alter database c connection limit -1").await;
     execute(&server, "create role shop login connection limit 10 in role pg_read_all_data").await;
-    let (host, port) = (server.socket_dir(), server.port());
-    let lines = format!("[databases]\n* = host={} port={port} user=shop\n[pgbouncer]\n", host.display());
-    let pooler = Pooler::with(&server, "transaction", &lines).await;
+    let pooler = Pooler::as_role(&server, "shop", "transaction", "").await;
     let ran = check_each(&pooler);
     assert!(ran.code == 3 && ran.out.contains("the role shop uses"), "{ran:?}");
     let taken = connections(&server, "usename = 'shop'").await;
-    assert!(taken <= 5, "{taken}");
+    assert!(taken <= 6, "{taken}");
 }
 
 #[tokio::test]

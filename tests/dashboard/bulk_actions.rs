@@ -116,7 +116,7 @@ async fn a_command_shows_its_progress_and_says_how_far_it_got() {
     scene.expect_report(&mut screen).await;
     assert!(!screen.text().contains("of 20,000 jobs"), "{}", screen.text());
 
-    let mut screen = Screen::start(&args, &[], SIZE);
+    let screen = Screen::start(&args, &[], SIZE);
     screen.wait("a batch", |text| text.contains("00 of "));
     let end = "select count(pg_terminate_backend(pid)) from pg_stat_activity
                where application_name like '%/operator' and datname = current_database()";

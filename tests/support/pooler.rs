@@ -27,12 +27,17 @@ impl Pooler {
 
     /// Starts PgBouncer with extra `lines` in its configuration.
     pub async fn with(server: &Server, mode: &str, lines: &str) -> Self {
+        Self::as_role(server, "postgres", mode, lines).await
+    }
+
+    /// Starts PgBouncer, which logs in to the server as `role` for every client.
+    pub async fn as_role(server: &Server, role: &str, mode: &str, lines: &str) -> Self {
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let folder = server.folder().join(format!("pooler-{port}"));
         std::fs::create_dir(&folder).unwrap();
         let at = |name: &str| folder.join(name).display().to_string();
         let text = format!(
-            "[databases]\n* = host={} port={} user=postgres\n\
+            "[databases]\n* = host={} port={} user={role}\n\
              [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
              pool_mode = {mode}\nmax_client_conn = 200\n{lines}logfile = {}\npidfile = {}\n",
             server.socket_dir().display(),
