@@ -1,10 +1,13 @@
 //! `pgwake job leases`: lists the leases.
 
+use std::time::Instant;
+
 use clap::Args;
 
 use super::{Connect, Failure, Outcome, connect_sampler, print, print_warnings, sampler_setup};
 use crate::export;
 use crate::model::{Quality, Sample};
+use crate::queue::SECOND_LOOK;
 use crate::text::count;
 
 #[derive(Debug, Args)]
@@ -20,7 +23,13 @@ pub(super) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
     let setup = sampler_setup(connect, args.conninfo)?;
     let limit = setup.sampling.leases.unsigned_abs();
     let mut sampler = connect_sampler(setup).await?;
-    let samples = sampler.sample().await?;
+    let mut samples = sampler.sample().await?;
+    let has_expired = |sample: &&Sample| sample.counts.expired.current().is_some_and(|leases| *leases > 0);
+    let late: Vec<String> = samples.iter().filter(has_expired).map(|sample| sample.queue.clone()).collect();
+    if !sampler.in_other_zones(&late, Instant::now() + SECOND_LOOK).await?.is_empty() {
+        sampler.reopen().await?;
+        samples = sampler.sample().await?;
+    }
     let cut: Vec<String> = samples.iter().filter_map(|sample| describe_cut(sample, limit)).collect();
     print_warnings(&cut);
     let unknown: Vec<String> = samples

@@ -178,7 +178,8 @@ async fn run_each(
     }
     let conninfo = resolve_writable_conninfo(connect, None)?;
     let session = Session::connect(&conninfo, Purpose::Command).await?;
-    let queues = open_queues(&conninfo, &session, &choose_profiles(connect, None)?).await?;
+    let profiles = choose_profiles(connect, None)?;
+    let queues = open_queues(&conninfo, &session, &profiles).await?;
     let queues = match queues.as_slice() {
         several if several.len() > 1 && jobs.is_empty() && args.yes && !args.dry_run => {
             return Err(Failure::usage(format!(
@@ -204,7 +205,6 @@ async fn run_each(
         Event::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
         _ => {}
     });
-    let profiles = queues.iter().map(|queue| queue.profile().clone()).collect();
     let mut operator = Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), sink);
     // Installing signal handlers disables the default exit for good, so every wait below must check `signals`.
     let mut signals = QuitSignals::new()?;

@@ -159,10 +159,20 @@ async fn a_lease_that_is_live_in_the_servers_zone_is_not_released() {
 }
 
 #[tokio::test]
+async fn a_release_says_what_to_set_while_the_zone_is_unknown() {
+    let app = App::new("oban", "UTC", "Asia/Tokyo").await;
+    app.sql("select add_running(5, 'mail')").await;
+    let ran = app.run(&["job", "release", "--expired", "--yes"]);
+    assert!(ran.code != 0 && ran.err.contains("zone = \"Etc/GMT-9\""), "{ran:?}");
+}
+
+#[tokio::test]
 async fn heartbeats_that_arrive_hours_ago_stop_a_release() {
     let app = App::new("solid-queue", "UTC", "America/Phoenix").await;
     app.sql("select add_running(1, 'mail')").await;
     let beat = "update solid_queue_processes set last_heartbeat_at = now()";
+    let listed = app.run_beside(beat, &["job", "leases"]).await;
+    assert!(listed.out.contains("mail") && !listed.out.contains("EXPIRED"), "{listed:?}");
     let ran = app.run_beside(beat, &["job", "release", "--expired", "--yes"]).await;
     assert_eq!(app.claims().await, "1", "{ran:?}");
     assert!(ran.err.contains("zone = \"Etc/GMT+7\""), "{ran:?}");
