@@ -13,7 +13,7 @@ use super::listing::find_library_table;
 use super::missing_indexes::{MissingFigures, find_missing};
 use super::partner::PartnerFinder;
 use super::pauses::find_pauses;
-use super::profile::{Library, Profile};
+use super::profile::{Layout, Library, Profile};
 use super::recognize::Draft;
 use super::scans::place_states;
 use super::shape::{COLUMNS, Column, Shape};
@@ -342,15 +342,16 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
         };
         return Err(QueueError::Problem { queue: named.name, problem });
     };
-    let mut saved = named.layout.iter().flat_map(|layout| &layout.saved);
-    if let Some(profile) = saved.find_map(|profile| draft.fit(profile)) {
-        return Ok(Profile { name: named.name, ..profile });
-    }
-    let guessed = draft.profile();
-    let builtin = named.layout.as_ref().map_or(&[][..], |layout| &layout.builtin);
-    let of_library = find_library_table(session, builtin, &guessed.schema, &guessed.table).await?;
-    let mut profile = Profile { name: named.name, ..of_library.unwrap_or(guessed) };
-    if let Some(zone) = named.layout.and_then(|layout| layout.zone) {
+    let Layout { saved, builtin, zone, .. } = *named.layout.unwrap_or_default();
+    let mut profile = match saved.iter().find_map(|profile| draft.fit(profile)) {
+        Some(profile) => profile,
+        None => {
+            let guessed = draft.profile();
+            find_library_table(session, &builtin, &guessed.schema, &guessed.table).await?.unwrap_or(guessed)
+        }
+    };
+    profile.name = named.name;
+    if let Some(zone) = zone {
         profile.configure_zone(&zone);
     }
     Ok(profile)

@@ -102,7 +102,8 @@ mod tests {
     use proptest::prelude::*;
 
     fn estimate(table: &[u64]) -> Estimate {
-        let spread = Spread::over(&[0..table.len() as u64], 400);
+        let whole = 0..table.len() as u64;
+        let spread = Spread::over(&[whole], 400);
         let counts: Vec<u64> = spread.pages.iter().map(|page| table[*page as usize]).collect();
         spread.estimate(counts.iter().sum(), unevenness(&counts), 60)
     }

@@ -177,7 +177,8 @@ impl Sweep {
         }
         let pages = SAMPLE_PAGES.min(Effort::reserve(reader.sampling).pages * SMALL_SHARE);
         let affordable = self.statement_s(reader) * 2.0 / self.seconds_per_page;
-        let spread = Spread::over(&[0..self.extent.pages], pages.min(affordable) as u64);
+        let whole = 0..self.extent.pages;
+        let spread = Spread::over(&[whole], pages.min(affordable) as u64);
         let mut tallies = self.ask(reader, &spread.pages, 1).await?;
         tallies.sort_by_key(|tally| tally.start);
         self.sample = Some(PageSample { spread, tallies, at: now });
