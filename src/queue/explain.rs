@@ -104,8 +104,7 @@ pub(super) fn flaw(plan: &Value, sizes: &BTreeMap<String, f64>, most: Affordable
             found = Some(format!("it would scan a whole index of {}", table()));
         } else if kind.ends_with("Sort") {
             let input = node["Plans"][0]["Plan Rows"].as_f64().unwrap_or(0.0);
-            // Sorting a row costs about as much again as reading it.
-            if input > small / 2.0 {
+            if input > small {
                 found = Some(format!("it would sort ~{} rows", count(input as u64)));
             }
         }

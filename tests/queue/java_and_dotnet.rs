@@ -111,7 +111,10 @@ async fn every_listed_job_is_found_by_its_id_and_no_action_is_offered() {
         ("cap", CAP, 7, "Requeue in CAP's dashboard"),
         ("cap-received", CAP, 4, "Re-execute in CAP's dashboard"),
     ] {
-        let w = Watched::new(name, fixture, "").await;
+        // Which of CAP's messages are due depends on the zone, and one that was added just now shows it.
+        let show_zone = r#"update cap.published set "Added" = localtimestamp where "Id" = 7;
+                           update cap.received set "Added" = localtimestamp where "Id" = 7"#;
+        let w = Watched::new(name, fixture, if fixture == CAP { show_zone } else { "" }).await;
         let listed = w.queue.jobs(&w.session, &JobQuery::default(), 100, 100).await.unwrap();
         assert_eq!(listed.len(), jobs, "{name}: {listed:?}");
         for job in listed {
