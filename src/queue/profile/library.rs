@@ -35,7 +35,7 @@ pub struct Library {
     /// The built-in profile that this one starts from.
     pub(in crate::queue) like: Option<String>,
     /// The profile's name in `[limits]`, which the name of a queue may differ from. It's set when a table is found.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(skip)]
     pub(in crate::queue) profile_name: String,
     /// The library version whose client and worker the profile was tested with. `None`: based on documentation only.
     pub version: Option<String>,

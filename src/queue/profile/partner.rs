@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{ActionSql, Library};
-use crate::text::{change_strings, qualified, quote_literal};
+use crate::text::{qualified, quote_literal};
 
 /// Placeholders until the table is found. No PostgreSQL identifier can contain a NUL.
 pub(super) const PARTNER: &str = "\0partner\0";
@@ -54,12 +54,9 @@ impl Library {
         }
         let name = qualified(schema, found.table.as_ref().unwrap_or(&partner.table));
         let literal = if found.table.is_some() { quote_literal(&name) } else { "null".to_owned() };
-        let mut all = serde_json::to_value(&*self).unwrap_or_default();
-        change_strings(&mut all, &|text| {
-            Some(text.replace(PARTNER, &name).replace(PARTNER_LITERAL, &literal))
-        });
-        if let Ok(filled) = serde_json::from_value(all) {
-            *self = Self { is_zone_configured: self.is_zone_configured, ..filled };
+        let fill = |text: &str| Some(text.replace(PARTNER, &name).replace(PARTNER_LITERAL, &literal));
+        if let Some(filled) = self.with_texts(&fill) {
+            *self = filled;
         }
     }
 }

@@ -78,22 +78,27 @@ impl Library {
             ("{zone}", if self.has_zone() { ZONE.to_owned() } else { self.zone_sql() }),
             ("{id}", JOB_ID.to_owned()),
         ];
-        let mut all = serde_json::to_value(self).ok()?;
         let pieces: Vec<_> =
             self.sql.iter().map(|(name, sql)| (format!("{{{name}}}"), sql.clone())).collect();
-        change_strings(&mut all, &|text| {
-            Some(fill_placeholders(&fill_placeholders(text, &pieces), &names))
-        });
-        Some(Self { is_zone_configured: self.is_zone_configured, ..serde_json::from_value(all).ok()? })
+        self.with_texts(&|text| Some(fill_placeholders(&fill_placeholders(text, &pieces), &names)))
+    }
+
+    /// A copy in which `change` has replaced the texts of the profile.
+    pub(super) fn with_texts(&self, change: &impl Fn(&str) -> Option<String>) -> Option<Self> {
+        let mut all = serde_json::to_value(self).ok()?;
+        change_strings(&mut all, change);
+        Some(Self {
+            is_zone_configured: self.is_zone_configured,
+            profile_name: self.profile_name.clone(),
+            ..serde_json::from_value(all).ok()?
+        })
     }
 
     /// Gives a profile with `zone` or `zone_by` the zone that was found.
     pub(in crate::queue) fn set_zone(&mut self, zone: Option<String>) {
         self.zone = zone;
-        let (now, mut all) = (self.now(), serde_json::to_value(&*self).unwrap_or_default());
-        let zone = self.zone_sql();
-        change_strings(&mut all, &|text| Some(text.replace(NOW, &now).replace(ZONE, &zone)));
-        if let Ok(filled) = serde_json::from_value(all) {
+        let (now, zone) = (self.now(), self.zone_sql());
+        if let Some(filled) = self.with_texts(&|text| Some(text.replace(NOW, &now).replace(ZONE, &zone))) {
             *self = filled;
         }
     }
