@@ -127,7 +127,7 @@ macro_rules! tables {
             go_through_all_sizes(&file_of(stringify!($test))).await;
         })*
 
-        const TESTS: &[&str] = &[$(stringify!($test)),*];
+        pub(super) const TESTS: &[&str] = &[$(stringify!($test)),*];
     };
 }
 
@@ -137,16 +137,25 @@ fn file_of(test: &str) -> String {
 }
 
 tables! {
-    absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
-    good_job graphile_worker graphile_worker_0_dot_15 hangfire jobrunr jobs jobs_plain laravel oban
-    outbox own_processed_at own_status own_uuid pg_boss pg_boss_10 pg_boss_11 pg_boss_12_dot_12 pg_boss_9
-    pgmq pgqueuer procrastinate procrastinate_2 procrastinate_3_dot_0 quartz que river solid_queue
-    spring_modulith sqlxmq symfony_messenger underway
+    delayed_job graphile_worker jobs laravel oban own_processed_at own_status own_uuid pg_boss procrastinate
+}
+
+/// `.ci/run` skips these to stay within its time. `cargo test` and the weekly workflow run them.
+mod more_profiles {
+    use super::{file_of, go_through_all_sizes};
+
+    tables! {
+        absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 django_tasks good_job
+        graphile_worker_0_dot_15 hangfire jobrunr jobs_plain outbox pg_boss_10 pg_boss_11 pg_boss_12_dot_12
+        pg_boss_9 pgmq pgqueuer procrastinate_2 procrastinate_3_dot_0 quartz que river solid_queue
+        spring_modulith sqlxmq symfony_messenger underway
+    }
 }
 
 #[test]
 fn no_built_in_profile_is_left_out() {
     for (name, _) in BUILTIN {
-        assert!(TESTS.iter().any(|test| file_of(test) == *name), "{name} has no test of its sizes");
+        let mut tests = TESTS.iter().chain(more_profiles::TESTS);
+        assert!(tests.any(|test| file_of(test) == *name), "{name} has no test of its sizes");
     }
 }
