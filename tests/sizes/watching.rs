@@ -105,6 +105,8 @@ async fn pages_read_by(sampler: Sampler, table: &Table) -> i64 {
 async fn later_passes_read_few_pages_of_a_large_table() {
     const PASSES: i64 = 10;
     let table = Table::of("delayed-job").await;
+    // The pages that autovacuum reads would count, too.
+    table.sql("alter table delayed_jobs set (autovacuum_enabled = off)").await;
     table.add_late(SMALL * 8, "mail").await;
     table.sql("analyze").await;
     let pages = number(&table.client, "select pg_relation_size('delayed_jobs') / 8192").await;
