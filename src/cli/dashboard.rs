@@ -218,7 +218,7 @@ pub(super) fn show(
     let result = catch_unwind(AssertUnwindSafe(|| {
         Ok::<_, Failure>(runtime()?.block_on(event_loop::show_app(&mut app, source, options, views)))
     }));
-    let table = fleet.filter(|_| app.goes_back());
+    let table = if app.goes_back() { fleet } else { None };
     last_action.close(table.as_ref().map(|table| table.events.clone()));
     let _ = leave.send(true);
     match table {

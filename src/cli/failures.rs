@@ -91,7 +91,9 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
     if found.causes.is_empty() {
         return format!("{queue}: no job has failed{cancelled}\n");
     }
-    let of = if let Some(jobs) = found.total.current().filter(|_| found.more) {
+    let of = if found.more
+        && let Some(jobs) = found.total.current()
+    {
         format!("{}, their causes by a sample", found.total.quality().counted(*jobs, "failed job"))
     } else if found.more {
         format!("the newest {} failed jobs only", count(found.seen))

@@ -118,7 +118,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let Connected { mut sampler, listener, profiles, recognized } = connected;
     let attention = sampler.attention();
     let (setup, options) = (network.sampler, network.options);
-    let (noted, shown) = (last_action.clone(), sink.clone());
+    let noted = last_action.clone();
+    let shown = sink.clone();
     let progress = move |event: Event| {
         noted.note(&event);
         shown.emit(event);

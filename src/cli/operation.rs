@@ -247,7 +247,8 @@ async fn run_each(
 }
 
 fn not_tried(left: usize, all: usize) -> String {
-    let (tried, left) = (count((all - left) as u64), counted(left as u64, "operation"));
+    let tried = count((all - left) as u64);
+    let left = counted(left as u64, "operation");
     format!("stopped; {left} not tried, after {tried} of {}", count(all as u64))
 }
 

@@ -290,7 +290,8 @@ pub fn line(level: Level, text: &str) -> String {
 }
 
 fn describe_healthy(s: &Sample) -> String {
-    let (ready, oldest) = (&s.counts.ready, &s.vitals.oldest_ready);
+    let ready = &s.counts.ready;
+    let oldest = &s.vitals.oldest_ready;
     let mut text = match ready.current() {
         Some(jobs) => format!("{}: {}{jobs} ready", s.queue, ready.quality().mark()),
         None => format!("{}: — ready", s.queue),

@@ -269,8 +269,11 @@ impl Series {
     }
 
     fn ready_growth(&self, earlier: &Point) -> Option<f64> {
-        let ready = |point: &Point| point.values[Curve::Ready as usize].filter(|_| point.is_ready_exact);
-        Some(ready(self.points.back()?)? - ready(earlier)?)
+        let latest = self.points.back()?;
+        if !latest.is_ready_exact || !earlier.is_ready_exact {
+            return None;
+        }
+        Some(latest.values[Curve::Ready as usize]? - earlier.values[Curve::Ready as usize]?)
     }
 
     /// Recent wake-ups. `None` if pgwake wasn't listening during the last two samples, or if those samples are stale.

@@ -40,7 +40,8 @@ impl Flaw {
 }
 
 pub(super) async fn triggers(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
-    let (owner, relation) = (Owner::of(queue), queue.profile().relation());
+    let owner = Owner::of(queue);
+    let relation = queue.profile().relation();
     let mut out = Vec::new();
     for (trigger, is_disabled) in queue.raw_notify_triggers(session).await? {
         let Some(flaw) = Flaw::of(&trigger, is_disabled) else { continue };

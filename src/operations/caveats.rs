@@ -24,7 +24,7 @@ pub(super) fn late_result(queue: &Queue, action: JobAction) -> Option<String> {
 /// Says that the leases to be released may only seem expired. Those that the user has confirmed as live need no note.
 pub(super) fn lease_assumption(queue: &Queue, action: JobAction, preview: &Preview) -> Option<String> {
     let goes_by_expiry = action == JobAction::Release && preview.typed_confirmation.is_none();
-    queue.profile().lease_assumption().filter(|_| goes_by_expiry)
+    if goes_by_expiry { queue.profile().lease_assumption() } else { None }
 }
 
 /// A warning unless every statement for these jobs was run beside the library's own operation.

@@ -114,8 +114,8 @@ impl Operator {
         if let Some(left_out) = &preview.left_out {
             text += &format!("; {left_out}");
         }
-        if let Some(assumption) =
-            caveats::lease_assumption(queue, action, preview).filter(|_| tally.done > 0)
+        if tally.done > 0
+            && let Some(assumption) = caveats::lease_assumption(queue, action, preview)
         {
             text += &format!("; {assumption}");
         }
@@ -126,7 +126,9 @@ impl Operator {
 /// Leaves out the leases that are live in another time zone that may apply.
 fn surely_expired(only: &JobMatch, doubt: &LeaseDoubt) -> Result<JobMatch, Error> {
     let mut only = only.clone();
-    if let Some(why) = doubt.why.as_ref().filter(|_| doubt.seconds.is_infinite()) {
+    if doubt.seconds.is_infinite()
+        && let Some(why) = &doubt.why
+    {
         return Err(Error::NotApplicable(format!("can't tell which leases have expired: {why}")));
     }
     if doubt.seconds > 0.0 {

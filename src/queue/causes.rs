@@ -52,7 +52,8 @@ impl Queue {
         let rows = self.query(session, sql, &[(&(limit + 1), Type::INT8)]).await?;
         let failures = rows.iter().map(Failure::read).collect::<Result<Vec<_>, Error>>()?;
         let causes = self.group_by_cause(session, &failures).await?;
-        let (seen, limit) = (failures.iter().filter(|job| !job.waits).count() as u64, limit.unsigned_abs());
+        let seen = failures.iter().filter(|job| !job.waits).count() as u64;
+        let limit = limit.unsigned_abs();
         let more = seen > limit || self.may_miss(JobState::Failed);
         Ok(Causes { causes, seen: seen.min(limit), more, ..Causes::default() })
     }

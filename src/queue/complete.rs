@@ -82,7 +82,7 @@ async fn complete_layout(
     let clocks = clocks_of(&layout, shape, &time);
     let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
     let mut why_unknown = None;
-    if let Some(column) = column_to_watch(sql, &stated).filter(|_| watches) {
+    if watches && let Some(column) = column_to_watch(sql, &stated) {
         let watch = ZoneWatch::of_column(session, profile, shape, column, &time.zone).await?;
         if let Choice::Unknown(why) = &watch.choice {
             why_unknown = Some(why.clone());
@@ -138,7 +138,8 @@ async fn find_zone(
         return Ok(None);
     };
     let column = shape.and_then(|shape| shape.column(library.zone_column()?));
-    let (mut zone, mut watch) = (library.zone.clone().filter(|zone| zone != "server"), None);
+    let mut zone = library.zone.clone().filter(|zone| zone != "server");
+    let mut watch = None;
     match shape.zip(column) {
         Some((_, column)) if column.kind == Kind::Timestamptz => zone = None,
         Some((shape, column)) if column.kind == Kind::Timestamp => {

@@ -98,7 +98,8 @@ impl Queue {
         starts: &[u64],
         length: u64,
     ) -> Result<Vec<PageTally>, Error> {
-        let (starts, length) = (signed(starts), length.cast_signed());
+        let starts = signed(starts);
+        let length = length.cast_signed();
         let rows =
             session.query(&scan.tallies, &[(&starts, Type::INT8_ARRAY), (&length, Type::INT8)]).await?;
         let mut tallies: Vec<PageTally> = Vec::new();
@@ -142,7 +143,9 @@ impl Queue {
         limit: u64,
     ) -> Result<Vec<Cause>, Error> {
         let sql = self.builder().failures_on_pages(&scan.sources_of(JobState::Failed));
-        let (pages, thinning, limit) = (signed(pages), thinning.cast_signed(), limit.cast_signed());
+        let pages = signed(pages);
+        let thinning = thinning.cast_signed();
+        let limit = limit.cast_signed();
         let params: [Param<'_>; 3] =
             [(&pages, Type::INT8_ARRAY), (&thinning, Type::INT8), (&limit, Type::INT8)];
         let rows = session.query(&sql, &params).await?;

@@ -99,8 +99,10 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_prepared_transactions_capped", NONE, "1 if pgwake_prepared_transactions stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(blockers(b, VacuumBlockerKind::Prepared)?.count() >= bounds::VACUUM_BLOCKERS)),
     metric("pgwake_unread_slots", NONE, "Replication slots that nobody reads, but that make the server keep WAL or dead rows.").of_backlog(|b| Some(blockers(b, VacuumBlockerKind::Slot)?.filter(|p| p.pid.is_none()).count() as f64)),
     metric("pgwake_unread_slots_capped", NONE, "1 if pgwake_unread_slots stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(blockers(b, VacuumBlockerKind::Slot)?.count() >= bounds::VACUUM_BLOCKERS)),
-    metric("pgwake_jobs", STATE, "Jobs by state. The states cancelled and blocked appear only for queues that have them. Large numbers are estimates, see pgwake_jobs_capped."),
-    metric("pgwake_jobs_capped", STATE, "1 if there may be more jobs than pgwake_jobs says: it's an estimate, the count stopped at its limit, or row security hides rows."),
+    metric("pgwake_jobs", STATE, "Jobs by state. The states cancelled and blocked appear only for queues that have them. \
+        Large numbers are estimates, see pgwake_jobs_capped."),
+    metric("pgwake_jobs_capped", STATE, "1 if there may be more jobs than pgwake_jobs says: it's an estimate, \
+        the count stopped at its limit, or row security hides rows."),
     metric("pgwake_expired_leases", QUEUE, "Running jobs whose lease has expired."),
     metric("pgwake_expired_leases_capped", QUEUE, "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
     metric("pgwake_oldest_ready_job_age_seconds", QUEUE, "Age of the oldest ready job, or 0 if none is ready.").with_value(|s| s.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0))),

@@ -7,7 +7,8 @@ use crate::postgres::{Error, Fields, Session, raw_text};
 
 /// Whether a row of pg_stat_activity is a client. The type of another role's backend may be hidden, so those with
 /// a role and a database count.
-pub(in crate::sampler) const IS_CLIENT: &str = "backend_type = 'client backend' or backend_type is null and usesysid is not null and datid is not null";
+pub(in crate::sampler) const IS_CLIENT: &str = "backend_type = 'client backend' \
+    or backend_type is null and usesysid is not null and datid is not null";
 
 /// The connections that ordinary roles may have on the server.
 pub(in crate::sampler) const SERVER_LIMIT: &str = "\
