@@ -1,11 +1,9 @@
 """Real workers slowly drain a large backlog. Does the dashboard agree with SQL, and notice when they stop?"""
 
 import re
-import subprocess
 import time
 from argparse import Namespace
 from dataclasses import dataclass, field
-from pathlib import Path
 
 from harness import (
     WATCHER,
@@ -18,22 +16,13 @@ from harness import (
     print_table,
     report_progress,
 )
-from install import ROOT, install_library
-from libraries import GRAPHILE, PG_BOSS, PROCRASTINATE, Command, Library
+from libraries import GRAPHILE, NAMED, PG_BOSS, PROCRASTINATE, Library
 from processes import APPLICATION, BrokenRun, Process
 from verdict import Shown, Truth, format_duration
 from workload import Job, Worker
 
 LATE = "now() - interval '30 minutes'"
 SAYS_STOPPED = re.compile("no worker|no job starts|take no job")
-
-
-class Laravel(Library):
-    def driver_command(self, *words: str) -> Command:
-        return ["php", str(Path(__file__).resolve().parent / "laravel.php"), *words]
-
-
-LARAVEL = Laravel("laravel", "jobs", due="to_timestamp(available_at)", waiting="reserved_at is null")
 
 
 @dataclass(frozen=True)
@@ -72,20 +61,19 @@ BACKLOGS = (
         oldest="""select at from procrastinate_events where type = 'deferred'
                   and job_id = (select min(id) from procrastinate_jobs where status = 'todo')""",
     ),
-    Backlog(LARAVEL, dict.fromkeys(("created_at", "available_at"), f"extract(epoch from {LATE})"), processes=4),
+    Backlog(
+        NAMED["laravel"],
+        dict.fromkeys(("created_at", "available_at"), f"extract(epoch from {LATE})"),
+        worker=Worker(kinds=("mail",), concurrency=1),
+        processes=4,
+    ),
 )
 
 
 def install(library: Library) -> None:
-    if library is not LARAVEL:
-        install_library(library.name)
-        return
-    try:
-        probe = "require 'Illuminate/autoload.php'; exit(extension_loaded('pdo_pgsql') ? 0 : 1);"
-        subprocess.run(["php", "-r", probe], capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
-        packages = " ".join((ROOT / "tests/peers/laravel/php.packages").read_text().split())
-        raise BrokenRun(f"Laravel isn't installed. Run: apt-get install {packages}") from None
+    if reason := library.missing():
+        raise BrokenRun(f"{library.name} can't run here: {reason}")
+    library.install()
 
 
 def wait_for_start(process: Process, library: Library) -> None:
