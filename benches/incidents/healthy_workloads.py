@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from libraries import GRAPHILE, PG_BOSS, PGWAKE, PROCRASTINATE, WITH_KEYS
+from libraries import GRAPHILE, LIBRARIES, PG_BOSS, PGWAKE, PROCRASTINATE, WITH_KEYS
 from scenario import healthy
 from servers import READER
 from stage import Stage
@@ -38,6 +38,15 @@ def long_jobs(stage: Stage) -> None:
     stage.watch(35)
 
 
+@healthy(LIBRARIES)
+def long_beside_short(stage: Stage) -> None:
+    """Beside the usual traffic, a report of 20 s arrives every 12 s. pgwake starts when the first is done."""
+    stage.begin(Worker(kinds=("mail", "invoice", "report")))
+    stage.every(12, lambda: stage.add(Job("report", ms=20_000)))
+    stage.wait(22 + stage.library.usual_wait)
+    stage.watch(30)
+
+
 @healthy(most_waiting=16)
 def slow_batches(stage: Stage) -> None:
     """Every 18 s, 16 jobs arrive. They run in batches of 8 that take 5.5 s.
@@ -50,14 +59,14 @@ def slow_batches(stage: Stage) -> None:
     stage.watch(32)
 
 
-@healthy()
+@healthy(LIBRARIES)
 def steady(stage: Stage) -> None:
     """Three short jobs of two types arrive each second."""
     stage.begin()
     stage.watch(30)
 
 
-@healthy()
+@healthy(LIBRARIES)
 def idle(stage: Stage) -> None:
     """The traffic ends, and the worker has nothing to do."""
     stage.begin()
@@ -74,7 +83,7 @@ def bursts(stage: Stage) -> None:
     stage.watch(35)
 
 
-@healthy(most_waiting=90)
+@healthy(LIBRARIES, most_waiting=90)
 def backlog_drains(stage: Stage) -> None:
     """An import adds 130 jobs. The worker finishes four a second while one arrives, so none waits 60 s."""
     job = Job(ms=900)

@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
-from libraries import GRAPHILE, PG_BOSS, PGQUEUER, PGWAKE, WITH_KEYS, Library
+from libraries import GRAPHILE, LIBRARIES, PG_BOSS, PGQUEUER, PGWAKE, WITH_KEYS, Library
 from processes import Process
 from scenario import Truth, fault
 from stage import Stage
-from symptoms import HEARTBEAT, JOBS_WAIT, RUNS_10S, STALE_LEASE, STANDSTILL, WAITS_10S
+from symptoms import HEARTBEAT, JOBS_WAIT, RUNS_10S, STALE_LEASE, STANDSTILL, WAITS_10S, names_of_a_hang
 from workload import HANGING_JOB, HOUR, USUAL_JOBS, Job, Worker
 
 FAILURES = ("failing",)
@@ -14,9 +14,11 @@ SYNC_JOB = Job("sync", key="crm")
 SYNC_WORKER = Worker(kinds=("mail", "invoice", "sync"))
 
 
-@fault(Truth(FAILURES, ("job-repeats", *JOBS_WAIT), 5, "none failed before, and now fifteen in a row"))
+@fault(
+    Truth(FAILURES, ("job-repeats", *JOBS_WAIT), 5, "none failed before, and now fifteen in a row"), LIBRARIES
+)
 def all_jobs_fail(stage: Stage) -> None:
-    """Every new job fails, and is retried with a growing delay."""
+    """Every new job fails. The library retries it, or doesn't."""
     stage.warm_up()
     stage.begin_fault()
     stage.traffic = [replace(job, fail=1) for job in USUAL_JOBS]
@@ -52,7 +54,11 @@ def job_kills_its_worker(stage: Stage) -> None:
     stage.supervise(worker, 1)
 
 
-@fault(Truth(("job-runs-long",), (), 10, RUNS_10S))
+def hanging_truth(library: Library) -> Truth:
+    return Truth(names_of_a_hang(library), (), 10, RUNS_10S, needs_past=True)
+
+
+@fault(hanging_truth, LIBRARIES)
 def one_job_hangs(stage: Stage) -> None:
     """One mail never ends. Its worker lives, and the other jobs get done."""
     stage.warm_up()

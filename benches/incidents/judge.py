@@ -4,25 +4,31 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import groupby
 
+from figures import UntrueFigure
 from scenario import Scenario, is_among
-from watcher import Check, Headline
+from stage import Excuse
+from statements import Statement, View
 
 #: A fault is named in time if that takes at most this many seconds after it can be told.
 GOAL = 15
 #: The right answer counts once it has stood for this many seconds.
 STANDS = 4
-#: A headline may lag behind the facts by this many seconds.
+#: A statement may lag behind the facts by this many seconds.
 LAG = 3
-#: A healthy workload is vague if a larger share of its headlines is "unknown".
+#: A healthy workload is vague if a larger share of its statements is "unknown".
 MOST_UNKNOWN = 0.25
-CHECK_LEVELS = {0: "ok", 1: "warning", 2: "critical", 3: "unknown"}
 
 
 class Grade(StrEnum):
     RIGHT = "right"
+    #: An OK that says that it saw no job start.
+    TOO_EARLY = "too early"
     VAGUE = "vague"
-    WRONG = "wrong"
     SILENT = "silent"
+    WRONG = "wrong"
+    FALSE_GREEN = "false green"
+    #: The database holds nothing from which this view could tell the fault. It isn't counted.
+    NO_TRACE = "no trace"
     #: The scenario didn't take place as written.
     BROKEN = "broken"
 
@@ -32,83 +38,120 @@ class Run:
     """What was observed. Times are on the monotonic clock."""
 
     scenario: Scenario
-    timeline: list[Headline] = field(default_factory=list)
+    timelines: dict[View, list[Statement]] = field(default_factory=lambda: {view: [] for view in View})
     fault_at: float | None = None
     culprit: str = ""
-    check: Check | None = None
+    excuses: list[Excuse] = field(default_factory=list)
+    untrue_figures: list[UntrueFigure] = field(default_factory=list)
     error: str | None = None
-
-    def grade_headline(self, said: Headline) -> Grade:
-        truth = self.scenario.truth
-        if truth is None or self.fault_at is None or said.at < self.fault_at:
-            if said.is_alarm:
-                return Grade.WRONG
-            return Grade.RIGHT if said.level == "ok" else Grade.VAGUE
-        if not said.is_alarm:
-            return Grade.SILENT
-        if is_among(said.name, truth.causes):
-            return Grade.RIGHT if self.culprit in f"{said.headline} {said.detail}" else Grade.VAGUE
-        # "recovering" only refers to an earlier headline, which has its own grade.
-        if is_among(said.name, (*truth.symptoms, "recovering")):
-            return Grade.VAGUE
-        # Some faults make a library's worker exit.
-        if said.name == "no-worker" and self.lacked_workers(said.at):
-            return Grade.VAGUE
-        return Grade.WRONG
-
-    def lacked_workers(self, at: float) -> bool:
-        return any(said.workers == 0 for said in self.timeline if at - LAG <= said.at <= at)
-
-    @property
-    def during_fault(self) -> list[Headline]:
-        return [said for said in self.timeline if self.fault_at is not None and said.at >= self.fault_at]
-
-    @property
-    def named_at(self) -> float | None:
-        """The start of the first right answer that stood."""
-        for grade, headlines in groupby(self.during_fault, self.grade_headline):
-            times = [said.at for said in headlines]
-            if grade is Grade.RIGHT and times[-1] - times[0] >= STANDS:
-                return times[0]
-        return None
 
     @property
     def told_at(self) -> float:
-        assert self.scenario.truth and self.fault_at is not None
-        return self.fault_at + self.scenario.truth.told_after
+        assert self.fault_at is not None
+        return self.fault_at + self.scenario.told_after
 
-    @property
-    def delay(self) -> float | None:
-        """Seconds from the moment when the fault can be told until it was named."""
-        named_at = self.named_at
-        return None if named_at is None else max(0.0, named_at - self.told_at)
+    def is_excused(self, said: Statement, name: str | None) -> bool:
+        """Whether the stage itself made this finding true. Without a name, any finding will do."""
+        for excuse in self.excuses:
+            if excuse.start <= said.at <= excuse.end and (name is None or is_among(name, excuse.findings)):
+                return True
+        return False
 
-    @property
-    def grade(self) -> Grade:
-        if self.error or not self.check:
+    def lacked_workers(self, at: float) -> bool:
+        return any(said.workers == 0 for said in self.timelines[View.WATCHER] if at - LAG <= said.at <= at)
+
+    def grade_while_healthy(self, said: Statement) -> Grade:
+        if not said.is_alarm:
+            return Grade.VAGUE if said.level == "unknown" else Grade.RIGHT
+        names: tuple[str | None, ...] = said.names or (None,)
+        return Grade.RIGHT if all(self.is_excused(said, name) for name in names) else Grade.WRONG
+
+    def is_true_symptom(self, said: Statement, name: str) -> bool:
+        assert self.scenario.truth
+        # "recovering" only refers to an earlier headline, which has its own grade.
+        if is_among(name, (*self.scenario.truth.symptoms, "recovering")) or self.is_excused(said, name):
+            return True
+        # Some faults make a library's worker exit.
+        return name == "no-worker" and self.lacked_workers(said.at)
+
+    def grade_statement(self, view: View, said: Statement) -> Grade:
+        truth = self.scenario.truth
+        if truth is None or self.fault_at is None or said.at < self.fault_at:
+            return self.grade_while_healthy(said)
+        if said.level == "ok" and said.at > self.told_at + GOAL:
+            return Grade.TOO_EARLY if said.saw_no_start else Grade.FALSE_GREEN
+        if not said.is_alarm:
+            return Grade.SILENT
+        # The line of `check` has no finding's name. Its level is compared with the watcher's.
+        if view is View.CHECK:
+            return Grade.RIGHT
+        causes = [name for name in said.names if is_among(name, truth.causes)]
+        for name in said.names:
+            if name not in causes and not self.is_true_symptom(said, name):
+                return Grade.WRONG
+        if causes and (view is View.METRICS or self.culprit in said.text):
+            return Grade.RIGHT
+        return Grade.VAGUE
+
+    def during_fault(self, view: View) -> list[Statement]:
+        return [
+            said for said in self.timelines[view] if self.fault_at is not None and said.at >= self.fault_at
+        ]
+
+    def named_at(self, view: View) -> float | None:
+        """The start of the first right answer that stood."""
+        for grade, stretch in groupby(self.during_fault(view), lambda said: self.grade_statement(view, said)):
+            times = [said.at for said in stretch]
+            if grade is Grade.RIGHT and (view is View.CHECK or times[-1] - times[0] >= STANDS):
+                return times[0]
+        return None
+
+    def delay(self, view: View) -> float | None:
+        """Seconds until the fault was named, from when it could be told, or from the view's arrival."""
+        named_at = self.named_at(view)
+        if named_at is None:
+            return None
+        return max(0.0, named_at - max(self.told_at, self.timelines[view][0].at))
+
+    def said_untruth(self, view: View) -> bool:
+        return any(self.grade_statement(view, said) is Grade.WRONG for said in self.timelines[view])
+
+    def grade(self, view: View) -> Grade:
+        if self.error or not self.timelines[view]:
             return Grade.BROKEN
-        grades = [self.grade_headline(said) for said in self.timeline]
+        grades = [self.grade_statement(view, said) for said in self.timelines[view]]
+        if self.scenario.truth is None:
+            if Grade.WRONG in grades:
+                return Grade.WRONG
+            return Grade.VAGUE if grades.count(Grade.VAGUE) > MOST_UNKNOWN * len(grades) else Grade.RIGHT
+        has_trace = self.scenario.leaves_trace_for(view)
+        if has_trace and Grade.FALSE_GREEN in grades:
+            return Grade.FALSE_GREEN
         if Grade.WRONG in grades:
             return Grade.WRONG
-        if self.scenario.truth:
-            if self.named_at is not None:
-                return Grade.RIGHT
-            return Grade.VAGUE if any(said.is_alarm for said in self.during_fault) else Grade.SILENT
-        if self.check.exit_code in (1, 2):
-            return Grade.WRONG
-        is_unsure = self.check.exit_code != 0 or grades.count(Grade.VAGUE) > MOST_UNKNOWN * len(grades)
-        return Grade.VAGUE if is_unsure else Grade.RIGHT
+        if not has_trace:
+            return Grade.NO_TRACE
+        if self.named_at(view) is not None:
+            return Grade.RIGHT
+        if any(said.is_alarm for said in self.during_fault(view)):
+            return Grade.VAGUE
+        return Grade.TOO_EARLY if Grade.TOO_EARLY in grades else Grade.SILENT
 
-    @property
-    def is_in_time(self) -> bool:
-        return self.grade is Grade.RIGHT and round(self.delay or 0) <= GOAL
+    def is_in_time(self, view: View) -> bool:
+        return self.grade(view) is Grade.RIGHT and round(self.delay(view) or 0) <= GOAL
 
     @property
     def check_agrees(self) -> bool:
-        """Whether `check` has the level of a headline from the same moment, and repeats its warning."""
-        check = self.check
-        if check is None:
+        """Whether the last `check` has the level that the watcher had at the same moment."""
+        if not self.timelines[View.CHECK]:
             return False
-        level = CHECK_LEVELS.get(check.exit_code)
-        alike = [said for said in self.timeline if said.at >= check.started - LAG and said.level == level]
-        return any(not said.is_alarm or said.headline in check.text for said in alike)
+        check = self.timelines[View.CHECK][-1]
+        nearby = [said for said in self.timelines[View.WATCHER] if abs(said.at - check.at) <= LAG]
+        return any(said.level == check.level for said in nearby)
+
+    @property
+    def is_flawless(self) -> bool:
+        for view in View:
+            if self.grade(view) is not Grade.NO_TRACE and not self.is_in_time(view):
+                return False
+        return not self.untrue_figures

@@ -1,35 +1,60 @@
-"""The five queues: how to install each schema, add jobs and start a worker."""
+"""The queues: how to install each schema, add jobs and start a worker. Each has a TOML file in drivers/."""
 
 import json
+import tomllib
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from install import PEERS_HOME
+from runtimes import BY_EXTENSION, DRIVERS, Command, Runtime
 from workload import Job, Worker
 
-DRIVERS = Path(__file__).resolve().parent / "drivers"
-#: `pgwake` and `psql` in a command stand for the programs that the run uses.
-Command = list[str]
 
-
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Library:
-    """A library with a driver in drivers/."""
-
     name: str
     table: str
-    #: The column that says when a job is due.
-    due: str
-    #: The condition for a job that hasn't started.
-    waiting: str
-    #: Seconds without a heartbeat after which the library takes a worker for dead, if it records workers.
-    dead_after: int | None = None
-    driver: str = ""
+    #: The library's default poll interval in seconds. No fault can be told sooner.
+    poll: float
+    runtime: Runtime | None = None
+    #: Seconds after a worker's death until the database proves it, where it does.
+    dead_after: float | None = None
+    #: Seconds until a dead worker's job runs again, where it does.
+    rescue_after: float | None = None
+    #: Whether a worker can be limited to some queues or types.
+    has_queues: bool = True
+    #: Whether finished jobs leave their run time in the database.
+    keeps_past: bool = True
+    #: Whether a worker holds its job by a row lock alone.
+    locks_rows: bool = False
+    #: Whether its workers get wake-ups, so that a new job doesn't wait for the next poll.
+    listens: bool = False
+    #: What pgwake needs to find the queue.
+    options: tuple[str, ...] = ()
+    #: For scenarios that use SQL: the column that says when a job is due.
+    due: str = ""
+    #: For scenarios that use SQL: the condition for a job that hasn't started.
+    waiting: str = ""
+
+    @property
+    def has_ledger(self) -> bool:
+        """Drivers note what happens to each job. pgwake's own worker has no driver."""
+        return self.runtime is not None
+
+    @property
+    def usual_wait(self) -> float:
+        return 0 if self.listens else self.poll
+
+    def missing(self) -> str | None:
+        assert self.runtime
+        return self.runtime.missing()
+
+    def install(self) -> None:
+        assert self.runtime
+        self.runtime.install()
 
     def driver_command(self, *words: str) -> Command:
-        home = PEERS_HOME / self.name
-        runtime = "node_modules/.bin/node" if self.driver.endswith(".mjs") else "venv/bin/python"
-        return [str(home / runtime), str(DRIVERS / self.driver), str(home), *words]
+        assert self.runtime
+        return self.runtime.command(*words)
 
     def install_command(self) -> Command:
         return self.driver_command("install")
@@ -49,6 +74,12 @@ class Library:
 
 
 class Pgwake(Library):
+    def missing(self) -> str | None:
+        return None
+
+    def install(self) -> None:
+        """The program under test is its own worker."""
+
     def install_command(self) -> Command:
         return ["pgwake", "migrate", "--scratch"]
 
@@ -79,35 +110,42 @@ class Pgwake(Library):
         return bool(output)
 
 
-PGWAKE = Pgwake("pgwake", "pgwake.jobs", due="run_at", waiting="status = 'ready'", dead_after=15)
-GRAPHILE = Library(
-    "graphile-worker",
-    "graphile_worker._private_jobs",
-    due="run_at",
-    waiting="is_available",
-    driver="graphile-worker.mjs",
-)
-# The driver's heartbeat interval is 5 s, and pg-boss allows three missed heartbeats.
-PG_BOSS = Library(
-    "pg-boss",
-    "pgboss.job",
-    due="start_after",
-    waiting="state < 'active'",
-    dead_after=15,
-    driver="pg-boss.mjs",
-)
-PROCRASTINATE = Library(
-    "procrastinate",
-    "procrastinate_jobs",
-    due="scheduled_at",
-    waiting="status = 'todo'",
-    dead_after=30,
-    driver="procrastinate_driver.py",
-)
-PGQUEUER = Library(
-    "pgqueuer", "pgqueuer", due="execute_after", waiting="status = 'queued'", driver="pgqueuer_driver.py"
-)
+def read_library(file: Path) -> Library:
+    keys = tomllib.loads(file.read_text())
+    # Only the driver of hand-written tables reads this.
+    keys.pop("sql", None)
+    driver = DRIVERS / keys.pop("driver")
+    runtime = BY_EXTENSION[driver.suffix](
+        keys.pop("home", file.stem),
+        driver,
+        packages=keys.pop("packages", ()),
+        requires=keys.pop("requires", ()),
+        classpath=keys.pop("classpath", ()),
+    )
+    return Library(file.stem, runtime=runtime, options=tuple(keys.pop("options", ())), **keys)
 
-LIBRARIES = (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE, PGQUEUER)
+
+PGWAKE = Pgwake(
+    "pgwake",
+    "pgwake.jobs",
+    poll=30,
+    listens=True,
+    dead_after=15,
+    rescue_after=60,
+    options=("--queue", "jobs"),
+    due="run_at",
+    waiting="status = 'ready'",
+)
+LIBRARIES = (PGWAKE, *(read_library(file) for file in sorted(DRIVERS.glob("*.toml"))))
+NAMED = {library.name: library for library in LIBRARIES}
+GRAPHILE = NAMED["graphile-worker"]
+PG_BOSS = NAMED["pg-boss"]
+PROCRASTINATE = NAMED["procrastinate"]
+PGQUEUER = NAMED["pgqueuer"]
+
+#: Their drivers know every field of a job and of a worker, so the special scenarios run on them.
+IN_DEPTH = (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE, PGQUEUER)
 #: These can run the jobs of one key one at a time.
 WITH_KEYS = (GRAPHILE, PG_BOSS, PROCRASTINATE)
+#: Libraries that pgwake knows, and that have no driver.
+WITHOUT_DRIVER = ("River", "Hangfire", "db-scheduler", "JobRunr", "Spring Modulith", "CAP")

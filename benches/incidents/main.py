@@ -10,18 +10,26 @@ from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
 
-from install import build_pgwake, install_library
+from install import build_pgwake
 from judge import Run
-from libraries import LIBRARIES, Library
+from libraries import LIBRARIES, WITHOUT_DRIVER, Library
 from options import Options, parse_options
 from play import play
+from pooler import PGBOUNCER
 from processes import BrokenRun
-from report import Scorecard, describe_grade, describe_run, describe_truth
+from report import Scorecard, describe_grades, describe_run, describe_truth
 from scenario import SCENARIOS, Scenario
 from servers import SETTINGS, Template
 from stage import interrupted
 
-SCENARIO_MODULES = ("healthy_workloads", "job_faults", "worker_faults", "database_faults")
+SCENARIO_MODULES = (
+    "healthy_day",
+    "healthy_workloads",
+    "job_faults",
+    "worker_faults",
+    "database_faults",
+    "varied_scenarios",
+)
 #: Seconds between the starts of two runs. Starting costs more processor time than running.
 START_GAP = 1.2
 
@@ -35,6 +43,18 @@ def choose_scenarios(patterns: list[str]) -> list[Scenario]:
     return [scenario for scenario in SCENARIOS if not patterns or any(map(scenario.matches, patterns))]
 
 
+def find_missing(scenarios: list[Scenario]) -> dict[str, str]:
+    """Why a library or a variant can't run on this machine, by its name."""
+    missing = {}
+    for library in dict.fromkeys(scenario.library for scenario in scenarios):
+        if reason := library.missing():
+            missing[library.name] = reason
+    for scenario in scenarios:
+        if scenario.variant.pooler and not PGBOUNCER:
+            missing[scenario.variant.name] = "run: apt-get install pgbouncer"
+    return missing
+
+
 def play_all(scenarios: list[Scenario], pgwake: Path, options: Options) -> list[Run]:
     templates: dict[Library, Template] = {}
     start_lock = threading.Lock()
@@ -45,18 +65,18 @@ def play_all(scenarios: list[Scenario], pgwake: Path, options: Options) -> list[
                 return Run(scenario, error="interrupted")
         run = play(scenario, templates[scenario.library], pgwake, options)
         if not interrupted.is_set():
-            sys.stderr.write(f"{scenario.title}: {describe_grade(run)} (load {os.getloadavg()[0]:.1f})\n")
+            sys.stderr.write(f"{scenario.title}: {describe_grades(run)} (load {os.getloadavg()[0]:.1f})\n")
         return run
 
     with ExitStack() as cleanup:
         for library in LIBRARIES:
             if any(scenario.library is library for scenario in scenarios):
-                if library.driver:
-                    install_library(library.name)
-                templates[library] = Template(SETTINGS)
+                library.install()
+                templates[library] = Template(library, SETTINGS)
                 cleanup.callback(templates[library].stop)
-                templates[library].install(library, pgwake)
-        pool = cleanup.enter_context(ThreadPoolExecutor(options.jobs))
+                templates[library].install(pgwake)
+        days = sum(scenario.is_day for scenario in scenarios)
+        pool = cleanup.enter_context(ThreadPoolExecutor(options.jobs + days))
         # After Ctrl-C or an error, this ends the runs before the pool waits for them.
         cleanup.callback(interrupted.set)
         return list(pool.map(play_one, scenarios))
@@ -69,13 +89,19 @@ def main() -> int:
         for scenario in scenarios:
             print(scenario.title, *describe_truth(scenario), sep="\n")
         return 0
+    not_run = find_missing(scenarios)
+    scenarios = [each for each in scenarios if not {each.library.name, each.variant.name} & not_run.keys()]
+    if not scenarios:
+        sys.exit("run.sh: " + "; ".join(f"{name} can't run here ({why})" for name, why in not_run.items()))
+    if not options.only:
+        not_run[", ".join(WITHOUT_DRIVER)] = "no driver"
     pgwake = (options.pgwake or build_pgwake()).resolve()
     started = time.monotonic()
     runs = play_all(scenarios, pgwake, options)
     for run in runs:
-        if options.markdown != "-" and not (run.is_in_time and run.check_agrees):
+        if options.markdown != "-" and not run.is_flawless:
             print(describe_run(run))
-    scorecard = Scorecard(runs)
+    scorecard = Scorecard(runs, not_run)
     print(scorecard.markdown(), end="")
     if options.markdown and options.markdown != "-":
         Path(options.markdown).write_text(scorecard.markdown())

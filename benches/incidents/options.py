@@ -11,9 +11,10 @@ class Options:
     pgwake: Path | None
     only: list[str]
     jobs: int
-    patience: float
+    day: float
     markdown: str | None
     record: Path | None
+    dashboard: bool
     list_runs: bool
 
 
@@ -28,24 +29,21 @@ def parse_options() -> Options:
         action="append",
         default=[],
         metavar="WHAT",
-        help="a scenario, a library, SCENARIO/LIBRARY, 'healthy' or 'faults'; may contain *; repeatable",
+        help="a scenario, a library, SCENARIO/LIBRARY, 'healthy', 'faults' or 'common'; may contain *; repeatable",
     )
-    add("--jobs", type=int, default=24, metavar="N", help="runs side by side [24]")
-    add(
-        "--patience",
-        type=float,
-        default=25,
-        metavar="SECONDS",
-        help="how long to wait for the right answer once a fault can be told [25]",
-    )
+    add("--jobs", type=int, default=20, metavar="N", help="runs side by side, beside the healthy day [20]")
+    add("--day", type=float, default=60, metavar="MINUTES", help="how long the healthy day lasts [60]")
     add("--markdown", metavar="FILE", help="write the table for a results page; - is standard output")
-    add("--record", type=Path, metavar="DIR", help="keep each run's timeline, recording and logs here")
+    add("--record", type=Path, metavar="DIR", help="keep each run's timeline and logs here")
+    add("--dashboard", action="store_true", help="with --record, also record a dashboard for `pgwake replay`")
     add("--list", action="store_true", dest="list_runs", help="print the scenarios and their truths")
     options = Options(**vars(parser.parse_args()))
     if options.jobs < 1:
         parser.error("--jobs starts at 1")
-    if not options.patience >= 15:
-        parser.error("--patience starts at 15, the goal")
+    if not 1 <= options.day <= 24 * 60:
+        parser.error("--day is 1 to 1440 minutes")
+    if options.dashboard and not options.record:
+        parser.error("--dashboard needs --record")
     if options.pgwake and not (options.pgwake.is_file() and os.access(options.pgwake, os.X_OK)):
         parser.error(f"--pgwake: {options.pgwake} isn't a program")
     if options.markdown and not Path(options.markdown).parent.is_dir():

@@ -6,12 +6,17 @@ import time
 from dataclasses import asdict
 from pathlib import Path
 
-from judge import STANDS, Grade, Run
+from figures import find_untrue_figures
+from judge import GOAL, STANDS, Grade, Run
 from options import Options
 from processes import BrokenRun, Processes
 from scenario import Scenario
 from servers import Copy, Template
 from stage import Stage
+from statements import View
+
+#: Seconds for which a latecomer watches a healthy workload.
+GLANCE = 8
 
 
 def play(scenario: Scenario, template: Template, pgwake: Path, options: Options) -> Run:
@@ -22,17 +27,22 @@ def play(scenario: Scenario, template: Template, pgwake: Path, options: Options)
     server = Copy(template)
     processes = Processes(server, pgwake)
     try:
-        stage = Stage(scenario.library, processes, folder / "recording.jsonl" if folder else None)
+        recording = folder / "recording.jsonl" if folder and options.dashboard else None
+        stage = Stage(scenario.library, scenario.variant, processes, recording, options.day * 60)
         try:
-            observe(stage, run, options.patience)
+            observe(stage, run)
         except BrokenRun as error:
             run.error = str(error)
         finally:
-            # Ending the stage is a fault of its own, so later headlines don't count.
-            run.timeline = list(stage.watcher.timeline) if stage.watcher else []
+            # Ending the stage is a fault of its own, so later statements don't count.
+            run.timelines = {view: list(timeline) for view, timeline in run.timelines.items()}
             stage.end()
+        if scenario.library.has_ledger:
+            ledger = stage.read_ledger()
+            for view in (View.WATCHER, View.LATECOMER):
+                run.untrue_figures += find_untrue_figures(run.timelines[view], ledger)
         if folder:
-            write_timeline(run, folder / "timeline.jsonl")
+            write_timelines(run, folder / "timeline.jsonl")
             shutil.copytree(processes.folder, folder / "logs", dirs_exist_ok=True)
             shutil.copy(server.log, folder / "logs/server.log")
     finally:
@@ -41,44 +51,51 @@ def play(scenario: Scenario, template: Template, pgwake: Path, options: Options)
     return run
 
 
-def observe(stage: Stage, run: Run, patience: float) -> None:
-    run.scenario.script(stage)
+def observe(stage: Stage, run: Run) -> None:
+    try:
+        run.scenario.script(stage)
+    finally:
+        if stage.watcher:
+            run.timelines = stage.watcher.timelines
+        run.fault_at = stage.fault_at
+        run.culprit = stage.culprit
+        run.excuses = stage.excuses
     assert stage.watcher
-    run.timeline, run.fault_at, run.culprit = stage.watcher.timeline, stage.fault_at, stage.culprit
     if run.scenario.truth:
-        wait_for_answer(stage, run, patience)
-        stage.ensure_producer_lives()
+        # From here on, a plain OK is a false green.
+        stage.wait(run.told_at + GOAL - time.monotonic())
     else:
         stage.ensure_workers_keep_up(run.scenario.most_waiting)
-    if not stage.watcher.status.is_alive:
-        raise stage.watcher.status.failure("has ended")
-    run.check = stage.watcher.check()
+    stage.watcher.start_status(View.LATECOMER)
+    stage.watcher.check()
+    stage.wait_for_statement(View.LATECOMER)
+    if run.scenario.truth:
+        wait_for_latecomer(stage, run)
+    else:
+        stage.wait(GLANCE)
+    stage.ensure_producer_lives()
+    stage.watcher.ensure_alive()
 
 
-def wait_for_answer(stage: Stage, run: Run, patience: float) -> None:
-    while run.named_at is None:
+def wait_for_latecomer(stage: Stage, run: Run) -> None:
+    timeline = run.timelines[View.LATECOMER]
+    while run.named_at(View.LATECOMER) is None:
         # A right answer that comes at the last moment still gets the time to stand.
-        is_right = run.grade_headline(run.timeline[-1]) is Grade.RIGHT
-        if time.monotonic() > run.told_at + patience + (STANDS + 1 if is_right else 0):
+        is_right = run.grade_statement(View.LATECOMER, timeline[-1]) is Grade.RIGHT
+        if time.monotonic() > timeline[0].at + GOAL + (STANDS + 1 if is_right else 0):
             return
         stage.wait(0.5)
 
 
-def write_timeline(run: Run, file: Path) -> None:
-    """One line for each headline, and one for `check`. Times count from pgwake's first headline."""
-    if not run.timeline:
+def write_timelines(run: Run, file: Path) -> None:
+    """One line for each statement. Times count from the watcher's first."""
+    if not run.timelines[View.WATCHER]:
         return
-    start = run.timeline[0].at
-    lines = [
-        asdict(said)
-        | {
-            "at": round(said.at - start, 1),
-            "since_fault": None if run.fault_at is None else round(said.at - run.fault_at, 1),
-            "grade": run.grade_headline(said),
-        }
-        for said in run.timeline
-    ]
-    if run.check:
-        at = round(run.check.started - start, 1)
-        lines.append({"at": at, "check": run.check.text, "exit_code": run.check.exit_code})
-    file.write_text("".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines))
+    start = run.timelines[View.WATCHER][0].at
+    with file.open("w") as output:
+        for view, timeline in run.timelines.items():
+            for said in timeline:
+                line = {"view": view, "grade": run.grade_statement(view, said)} | asdict(said)
+                line["at"] = round(said.at - start, 1)
+                line["since_fault"] = None if run.fault_at is None else round(said.at - run.fault_at, 1)
+                output.write(json.dumps(line, ensure_ascii=False) + "\n")

@@ -4,11 +4,12 @@ import os
 import signal
 import subprocess
 import threading
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from libraries import Command
+from runtimes import Command
 from server import SUPERUSER, Server
 
 #: The role of workers and producers. It owns the queue's tables.
@@ -40,19 +41,26 @@ class Process:
         except BrokenPipeError:
             raise self.failure("has ended") from None
 
+    def signal(self, number: int) -> None:
+        """Signals its whole group, because some workers fork."""
+        with suppress(ProcessLookupError):
+            os.killpg(self.popen.pid, number)
+
     def stop(self) -> None:
         """Asks for a graceful stop, and waits for it."""
-        self.popen.terminate()
+        self.signal(signal.SIGTERM)
         try:
-            self.popen.wait(30)
+            self.popen.wait(45)
         except subprocess.TimeoutExpired:
             raise self.failure("doesn't stop") from None
 
     def freeze(self) -> None:
-        self.popen.send_signal(signal.SIGSTOP)
+        self.signal(signal.SIGSTOP)
 
     def kill(self) -> None:
-        self.popen.kill()
+        # The number of a group that has ended may belong to somebody else by now.
+        if self.is_alive:
+            self.signal(signal.SIGKILL)
         self.popen.wait()
 
     def failure(self, what: str) -> BrokenRun:
@@ -78,10 +86,19 @@ class Processes:
         self.environment = inherited | server.environment
         self.environment |= {"PGDATABASE": "postgres", "TERM": "xterm-256color"}
         self.environment |= {f"XDG_{kind}_HOME": str(self.folder) for kind in ("CONFIG", "STATE")}
+        self.ledger = self.folder / "ledger"
+        self.environment["LEDGER"] = str(self.ledger)
         self.started: list[Process] = []
         self.lock = threading.Lock()
 
-    def start(self, name: str, command: Command, role: str = APPLICATION, **streams: Any) -> Process:
+    def start(
+        self,
+        name: str,
+        command: Command,
+        role: str = APPLICATION,
+        variables: dict[str, str] | None = None,
+        **streams: Any,
+    ) -> Process:
         """Output goes to a log file, unless `streams` says otherwise."""
         with self.lock:
             log = self.folder / f"{name}-{len(self.started)}.log"
@@ -89,7 +106,7 @@ class Processes:
                 streams = {"stdin": subprocess.PIPE, "stdout": file, "stderr": file, **streams}
                 popen = subprocess.Popen(
                     self.programs.get(command[0], command[:1]) + command[1:],
-                    env=self.environment | {"PGUSER": role},
+                    env=self.environment | {"PGUSER": role} | (variables or {}),
                     cwd=self.folder,
                     text=True,
                     start_new_session=True,

@@ -1,77 +1,179 @@
 """Prints the scorecard, the totals, and the timelines of the runs that missed a goal."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from itertools import groupby
+from statistics import median
 
+from day_report import DAY_VIEWS, day_rows, tally
 from judge import GOAL, Grade, Run
-from libraries import LIBRARIES
 from scenario import Scenario
+from statements import View
 
-#: The share of faults that must be named in time.
+#: The share of faults that the watcher must name in time.
 NAMED_SHARE = 0.9
+#: The share of faults in which `check` must have the watcher's level.
+AGREEING_SHARE = 0.95
+LETTERS = {
+    Grade.RIGHT: ".",
+    Grade.TOO_EARLY: "e",
+    Grade.VAGUE: "v",
+    Grade.SILENT: "s",
+    Grade.WRONG: "W",
+    Grade.FALSE_GREEN: "G",
+    Grade.NO_TRACE: "-",
+    Grade.BROKEN: "?",
+}
 
 
-def describe_grade(run: Run) -> str:
-    if run.grade is Grade.BROKEN:
-        return run.grade
-    seconds = f" {run.delay:.0f} s" if run.grade is Grade.RIGHT and run.delay is not None else ""
-    return f"{run.grade}{seconds}{'' if run.check_agrees else ' †'}"
+@dataclass(frozen=True)
+class Goal:
+    text: str
+    result: str
+    is_met: bool
 
 
-def table(heading: str, runs: Sequence[Run]) -> list[str]:
+def describe_grades(run: Run) -> str:
+    """A letter for each view, and the watcher's seconds: after the fault can be told, and after it began."""
+    cell = "`" + "".join(LETTERS[run.grade(view)] for view in View) + "`"
+    named_at = run.named_at(View.WATCHER)
+    if named_at is not None and run.fault_at is not None and not run.error:
+        cell += f" {run.delay(View.WATCHER):.0f}/{named_at - run.fault_at:.0f}"
+    return cell + (" #" if run.untrue_figures else "")
+
+
+def table(rows: list[list[str]]) -> list[str]:
     """A Markdown table, padded so that it reads well in a terminal, too."""
-    if not runs:
+    if len(rows) < 2:
         return []
-    libraries = [library.name for library in LIBRARIES]
-    rows = [[heading, *libraries]]
-    for name, group in groupby(runs, lambda run: run.scenario.name):
-        cells = {run.scenario.library.name: describe_grade(run) for run in group}
-        rows.append([name, *(cells.get(library, "") for library in libraries)])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    rows.insert(1, ["-" * width for width in widths])
+    rows = [rows[0], ["-" * width for width in widths], *rows[1:]]
     return [*("| " + " | ".join(map(str.ljust, row, widths)) + " |" for row in rows), ""]
 
 
-def count_grades(runs: Sequence[Run]) -> str:
-    grades = [run.grade for run in runs]
-    return ", ".join(f"{grades.count(grade)} {grade}" for grade in Grade if grade in grades) or "none"
+def grid(heading: str, runs: Sequence[Run], by_library: bool) -> list[str]:
+    """A row for each library, or for each scenario."""
+    cells: dict[str, dict[str, str]] = {}
+    columns: list[str] = []
+    for run in runs:
+        row = run.scenario.library.name if by_library else run.scenario.name
+        column = run.scenario.name if by_library else run.scenario.library.name
+        cells.setdefault(row, {})[column] = describe_grades(run)
+        if column not in columns:
+            columns.append(column)
+    rows = [[heading, *columns]]
+    for row, by_column in cells.items():
+        rows.append([row, *(by_column.get(column, "") for column in columns)])
+    return table(rows)
+
+
+def grade_rows(heading: str, runs: Sequence[Run]) -> list[list[str]]:
+    rows = [[heading, *View]]
+    for grade in Grade:
+        counts = [sum(run.grade(view) is grade for run in runs) for view in View]
+        if any(counts):
+            rows.append([grade, *map(str, counts)])
+    return rows
+
+
+def none_of(text: str, runs: Sequence[Run], is_flawed: Callable[[Run], bool]) -> Goal:
+    count = sum(map(is_flawed, runs))
+    return Goal(text, f"{count} of {len(runs)} runs", count == 0)
+
+
+def share_of(text: str, runs: Sequence[Run], is_good: Callable[[Run], bool], share: float) -> Goal:
+    count = sum(map(is_good, runs))
+    percent = f" ({count / len(runs):.0%})" if runs else ""
+    return Goal(text, f"{count} of {len(runs)} runs{percent}", count >= share * len(runs))
+
+
+def has_false_green(run: Run) -> bool:
+    return any(run.grade(view) is Grade.FALSE_GREEN for view in View)
+
+
+def has_untrue_finding(run: Run) -> bool:
+    return any(run.said_untruth(view) for view in View)
 
 
 class Scorecard:
-    def __init__(self, runs: Sequence[Run]) -> None:
+    def __init__(self, runs: Sequence[Run], not_run: dict[str, str]) -> None:
         self.runs = runs
-        self.healthy = [run for run in runs if not run.scenario.truth]
+        #: The reason for each library that didn't run.
+        self.not_run = not_run
+        self.days = [run for run in runs if run.scenario.is_day]
+        self.healthy = [run for run in runs if not run.scenario.truth and not run.scenario.is_day]
         self.faults = [run for run in runs if run.scenario.truth]
-        self.false_alarms = sum(run.grade is Grade.WRONG for run in self.healthy)
-        self.untrue = sum(run.grade is Grade.WRONG for run in self.faults)
-        self.in_time = sum(run.is_in_time for run in self.faults)
-        self.names_enough = self.in_time >= NAMED_SHARE * len(self.faults)
+
+    def goals(self) -> list[Goal]:
+        healthy = [run for run in self.healthy if not run.error]
+        faults = [run for run in self.faults if not run.error]
+        with_ledger = [run for run in self.runs if run.scenario.library.has_ledger and not run.error]
+        checked = [run for run in faults if run.scenario.leaves_trace_for(View.CHECK)]
+        day_alarms = sum(tally(run, view).alarms for run in self.days for view in DAY_VIEWS)
+        return [
+            none_of("no false green", faults, has_false_green),
+            none_of("no untrue finding in a fault", faults, has_untrue_finding),
+            none_of("no untrue figure", with_ledger, lambda run: bool(run.untrue_figures)),
+            none_of("no false alarm", healthy, has_untrue_finding),
+            Goal(
+                "no false alarm in the healthy day", f"{day_alarms} in {len(self.days)} runs", not day_alarms
+            ),
+            share_of(
+                f"the watcher names {NAMED_SHARE:.0%} of the faults within {GOAL} s",
+                faults,
+                lambda run: run.is_in_time(View.WATCHER),
+                NAMED_SHARE,
+            ),
+            share_of(
+                f"`check` has the watcher's level in {AGREEING_SHARE:.0%} of the faults",
+                checked,
+                lambda run: run.check_agrees,
+                AGREEING_SHARE,
+            ),
+            none_of("no broken run", self.runs, lambda run: bool(run.error)),
+        ]
 
     @property
     def meets_goals(self) -> bool:
-        is_whole = all(run.grade is not Grade.BROKEN for run in self.runs)
-        return is_whole and self.names_enough and not self.false_alarms and not self.untrue
+        return all(goal.is_met for goal in self.goals())
+
+    def describe_seconds(self) -> list[str]:
+        seconds = []
+        for run in self.faults:
+            named_at = run.named_at(View.WATCHER)
+            if named_at is not None and run.fault_at is not None and not run.error:
+                seconds.append(named_at - run.fault_at)
+        if not seconds:
+            return []
+        times = f"{median(seconds):.0f} s in the median, and {max(seconds):.0f} s at most"
+        return [f"From the fault itself, the watcher's {len(seconds)} right answers took {times}.", ""]
 
     def markdown(self) -> str:
-        def verdict(is_met: bool) -> str:
-            return "met" if is_met else "missed"
-
-        healthy, faults = len(self.healthy), len(self.faults)
-        share = f" ({self.in_time / faults:.0%})" if faults else ""
-        lines = [
-            *table("healthy workload", self.healthy),
-            *table("fault", self.faults),
-            "Seconds count from the moment when the fault can be told.",
-            "† means that `check` disagreed with the headline.",
+        goals = [["goal", "result", ""]]
+        for goal in self.goals():
+            goals.append([goal.text, goal.result, "met" if goal.is_met else "missed"])
+        lines = [*table(goals), *self.describe_seconds()]
+        lines += table(grade_rows("faults", self.faults))
+        lines += table(grade_rows("healthy workloads", self.healthy))
+        if self.days:
+            lines += ["False alarms / flaps / minutes of UNKNOWN:", "", *table(day_rows(self.days))]
+        letters = ", ".join(f"`{letter}` {grade}" for grade, letter in LETTERS.items())
+        lines += [
+            f"A cell has a letter for each of {', '.join(View)}:",
+            f"{letters}.",
+            "Then come the watcher's seconds after the fault can be told, and after it began. # is an untrue figure.",
             "",
-            f"- Healthy workloads: {count_grades(self.healthy)}. Faults: {count_grades(self.faults)}.",
-            f"- No false alarm: {verdict(not self.false_alarms)}, {self.false_alarms} of {healthy} runs.",
-            f"- No untrue statement: {verdict(not self.untrue)}, {self.untrue} of {faults} runs.",
-            f"- {NAMED_SHARE:.0%} of the faults named within {GOAL} s: {verdict(self.names_enough)},",
-            f"  {self.in_time} of {faults} runs{share}.",
-            f"- `check` agreed in {sum(run.check_agrees for run in self.runs)} of {len(self.runs)} runs.",
         ]
-        return "\n".join(lines) + "\n"
+        short_runs = [*self.healthy, *self.faults]
+        lines += grid("healthy", [run for run in self.healthy if run.scenario.is_for_all], by_library=True)
+        lines += grid("faults", [run for run in self.faults if run.scenario.is_for_all], by_library=True)
+        varied = [run for run in short_runs if run.scenario.variant.name]
+        lines += grid("variants", varied, by_library=False)
+        special = [run for run in short_runs if not run.scenario.is_for_all and not run.scenario.variant.name]
+        lines += grid("special scenarios", special, by_library=False)
+        for name, reason in self.not_run.items():
+            lines.append(f"- Not run: {name} ({reason}).")
+        return "\n".join(lines).rstrip() + "\n"
 
 
 def describe_truth(scenario: Scenario) -> list[str]:
@@ -79,20 +181,31 @@ def describe_truth(scenario: Scenario) -> list[str]:
     if truth := scenario.truth:
         lines.append(f"  Right: {', '.join(truth.causes)}. Vague: {', '.join(truth.symptoms) or 'none'}.")
         lines.append(f"  It can be told after {truth.told_after:g} s: {truth.why}.")
+        if scenario.told_after > truth.told_after:
+            lines.append(f"  The clock starts after {scenario.told_after:g} s, the library's poll interval.")
+    return lines
+
+
+def describe_view(run: Run, view: View, zero: float) -> list[str]:
+    """Each stretch of equal statements, with its last text."""
+    lines = []
+    for _, group in groupby(run.timelines[view], lambda said: (said.names, run.grade_statement(view, said))):
+        stretch = list(group)
+        last = stretch[-1]
+        span = f"{stretch[0].at - zero:4.0f} to {last.at - zero:3.0f} s"
+        grade = run.grade_statement(view, last)
+        lines.append(f"  {view:9} {span}  {grade:11}  {' '.join(last.names)} ({last.level}): {last.text}")
     return lines
 
 
 def describe_run(run: Run) -> str:
-    """Each stretch of equal headlines, with its last text. Times count from the fault, if there is one."""
-    lines = [f"{run.scenario.title}: {describe_grade(run)}", *describe_truth(run.scenario)]
-    for (name, grade), group in groupby(run.timeline, lambda said: (said.name, run.grade_headline(said))):
-        stretch = list(group)
-        zero = run.fault_at or run.timeline[0].at
-        first, last = stretch[0], stretch[-1]
-        span = f"{first.at - zero:4.0f} to {last.at - zero:3.0f} s"
-        lines.append(f"  {span}  {grade:6}  {name} ({last.level}): {last.headline} · {last.detail}")
-    if run.check:
-        lines.append(f"  check: {run.check.text}")
+    """Times count from the fault, if there is one."""
+    lines = [f"{run.scenario.title}: {describe_grades(run)}", *describe_truth(run.scenario)]
+    if run.timelines[View.WATCHER]:
+        for view in View:
+            lines += describe_view(run, view, run.fault_at or run.timelines[View.WATCHER][0].at)
+    for figure in run.untrue_figures:
+        lines.append(f"  untrue: {figure}")
     if run.error:
         lines.append(f"  broken: {run.error}")
     return "\n".join(lines) + "\n"

@@ -1,12 +1,14 @@
 """A scenario is a script and the truth about it. Decorators collect them in SCENARIOS."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from inspect import cleandoc
 
-from libraries import LIBRARIES, Library
+from libraries import IN_DEPTH, Library
 from stage import MOST_WAITING, Stage
+from statements import View
+from variants import PLAIN, Variant
 
 Script = Callable[[Stage], None]
 
@@ -22,6 +24,8 @@ class Truth:
     #: Seconds from the start of the fault until it can be told from this queue's normal behaviour.
     told_after: float
     why: str
+    #: Whether only a comparison with earlier jobs tells it. A late look then needs them in the database.
+    needs_past: bool = False
 
 
 def is_among(name: str, patterns: Sequence[str]) -> bool:
@@ -36,43 +40,75 @@ class Scenario:
     truth: Truth | None
     #: For a healthy workload: how many due jobs may wait at its end.
     most_waiting: int = MOST_WAITING
+    #: Whether the script is played on libraries beyond IN_DEPTH.
+    is_for_all: bool = False
+    is_day: bool = False
+    variant: Variant = PLAIN
 
     @property
     def name(self) -> str:
-        return self.script.__name__.replace("_", "-")
+        name = self.script.__name__.replace("_", "-")
+        return f"{name}+{self.variant.name}" if self.variant.name else name
+
+    @property
+    def told_after(self) -> float:
+        assert self.truth
+        return max(self.truth.told_after, self.library.poll)
+
+    def leaves_trace_for(self, view: View) -> bool:
+        assert self.truth
+        has_watched = view in (View.WATCHER, View.METRICS)
+        return has_watched or self.library.keeps_past or not self.truth.needs_past
 
     @property
     def story(self) -> str:
-        return " ".join(cleandoc(self.script.__doc__ or "").split())
+        return " ".join(cleandoc(f"{self.script.__doc__} {self.variant.story}").split())
 
     @property
     def title(self) -> str:
         return f"{self.name}/{self.library.name}"
 
     def matches(self, pattern: str) -> bool:
-        names = (self.name, self.library.name, self.title, "faults" if self.truth else "healthy")
+        names = [self.name, self.library.name, self.title]
+        if not self.is_day:
+            names.append("faults" if self.truth else "healthy")
+        if self.is_for_all:
+            names.append("common")
         return any(fnmatch(name, pattern) for name in names)
 
 
 SCENARIOS: list[Scenario] = []
 
 
+def goes_beyond_depth(libraries: Sequence[Library]) -> bool:
+    return any(library not in IN_DEPTH for library in libraries)
+
+
 def healthy(
-    libraries: Sequence[Library] = LIBRARIES, most_waiting: int = MOST_WAITING
+    libraries: Sequence[Library] = IN_DEPTH, most_waiting: int = MOST_WAITING, is_day: bool = False
 ) -> Callable[[Script], Script]:
     def register(script: Script) -> Script:
-        SCENARIOS.extend(Scenario(script, library, None, most_waiting) for library in libraries)
+        is_for_all = goes_beyond_depth(libraries) and not is_day
+        for library in libraries:
+            SCENARIOS.append(Scenario(script, library, None, most_waiting, is_for_all, is_day))
         return script
 
     return register
 
 
 def fault(
-    truth: Truth | Callable[[Library], Truth], libraries: Sequence[Library] = LIBRARIES
+    truth: Truth | Callable[[Library], Truth], libraries: Sequence[Library] = IN_DEPTH
 ) -> Callable[[Script], Script]:
     def register(script: Script) -> Script:
         for library in libraries:
-            SCENARIOS.append(Scenario(script, library, truth(library) if callable(truth) else truth))
+            its_truth = truth(library) if callable(truth) else truth
+            SCENARIOS.append(Scenario(script, library, its_truth, is_for_all=goes_beyond_depth(libraries)))
         return script
 
     return register
+
+
+def vary(variant: Variant, scripts: Sequence[Script], libraries: Sequence[str]) -> None:
+    for scenario in list(SCENARIOS):
+        if scenario.variant is PLAIN and scenario.script in scripts and scenario.library.name in libraries:
+            SCENARIOS.append(replace(scenario, variant=variant, is_for_all=False))

@@ -4,25 +4,53 @@ import itertools
 import threading
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from math import inf
 from pathlib import Path
 
+from copies import NO_TRIGGERS, copy_only_job
+from ledger import Ledger
 from libraries import Library
+from pooler import PORT, start_pooler
 from processes import APPLICATION, BrokenRun, Process, Processes
-from server import SUPERUSER
+from statements import View
+from variants import Variant
 from watcher import Watcher
 from workload import USUAL_JOBS, Job, Worker
 
 WARM_UP = 15
 #: More due jobs than this after a warm-up mean that the workers don't keep up.
 MOST_WAITING = 15
+SCRAPE_INTERVAL = 2
 ORDINARY_WORKER = Worker()
 #: Set by Ctrl-C, to end all runs.
 interrupted = threading.Event()
 
 
+@dataclass(frozen=True)
+class Excuse:
+    """Findings that the stage itself makes true for a time, on the monotonic clock."""
+
+    findings: tuple[str, ...]
+    start: float
+    end: float
+
+
 class Stage:
-    def __init__(self, library: Library, processes: Processes, recording: Path | None) -> None:
+    def __init__(
+        self,
+        library: Library,
+        variant: Variant,
+        processes: Processes,
+        recording: Path | None,
+        day_seconds: float,
+    ) -> None:
         self.library = library
+        self.variant = variant
+        self.day_seconds = day_seconds
+        self.excuses: list[Excuse] = []
+        #: The first thing that went wrong in the background.
+        self.failure: BrokenRun | None = None
         self.processes = processes
         self.recording = recording
         self.sql = processes.sql
@@ -34,6 +62,7 @@ class Stage:
         #: Jobs that arrive evenly spread over each second. Assign to it to change the traffic.
         self.traffic: Sequence[Job] = ()
         self.producer_lock = threading.Lock()
+        self.ids = itertools.count(1)
         self.ended = threading.Event()
         self.threads: list[threading.Thread] = []
         self.producer = processes.start("producer", library.producer_command())
@@ -57,8 +86,9 @@ class Stage:
             for turn in itertools.count(1):
                 try:
                     action()
-                except BrokenRun:
-                    return  # The producer has ended, which `ensure_producer_lives` reports.
+                except BrokenRun as error:
+                    self.failure = self.failure or error
+                    return
                 if self.ended.wait(started + turn * seconds - time.monotonic()):
                     return
 
@@ -68,7 +98,7 @@ class Stage:
     def add(self, job: Job, count: int = 1) -> None:
         with self.producer_lock:
             for _ in range(count):
-                self.producer.send(self.library.producer_line(job))
+                self.producer.send(self.library.producer_line(replace(job, id=next(self.ids))))
 
     def add_traffic(self) -> None:
         jobs = self.traffic
@@ -85,8 +115,10 @@ class Stage:
             raise process.failure("didn't start")
 
     def launch_worker(self, worker: Worker) -> Process:
-        self.workers.append(self.processes.start("worker", self.library.worker_command(worker)))
-        return self.workers[-1]
+        variables = {"PGPORT": PORT} if self.variant.pooler else {}
+        process = self.processes.start("worker", self.library.worker_command(worker), variables=variables)
+        self.workers.append(process)
+        return process
 
     def start_worker(self, worker: Worker = ORDINARY_WORKER) -> Process:
         process = self.launch_worker(worker)
@@ -105,28 +137,58 @@ class Stage:
 
         self.every(seconds, restart)
 
+    def excuse(self, findings: tuple[str, ...], seconds: float) -> None:
+        self.excuses.append(Excuse(findings, time.monotonic(), time.monotonic() + seconds))
+
+    def fill_table(self, jobs: int) -> None:
+        # Slow jobs, so that draining them costs little.
+        self.add(Job(ms=900))
+        self.wait_until("the first job is there", lambda: self.count_jobs("true") == 1)
+        copy_only_job(self.processes, self.library.table, jobs)
+
+    def prepare_variant(self) -> None:
+        if self.variant.true_findings:
+            self.excuse(self.variant.true_findings, inf)
+        if self.variant.pooler:
+            self.wait_until("the pooler is ready", start_pooler(self.processes).exists)
+        if self.variant.backlog:
+            self.fill_table(self.variant.backlog)
+            self.sql(f"analyze {self.library.table}")
+        if self.variant.dead_rows:
+            self.open_session("begin isolation level repeatable read; select 1")
+            self.fill_table(self.variant.dead_rows)
+            self.sql(NO_TRIGGERS, f"delete from {self.library.table}")
+
     def begin(self, worker: Worker = ORDINARY_WORKER, traffic: Sequence[Job] = USUAL_JOBS) -> Process:
         """Starts the first worker and the traffic."""
-        process = self.start_worker(worker)
         self.ensure_started(self.producer)
+        self.prepare_variant()
+        process = self.start_worker(worker)
         self.traffic = traffic
         self.every(1, self.add_traffic)
         return process
 
-    def watch(self, seconds: float, role: str = SUPERUSER) -> None:
-        """Starts pgwake and lets it watch. From here on, every headline is judged."""
-        watcher = self.watcher = Watcher(self.processes, self.library, role, self.count_workers)
+    def watch(self, seconds: float, role: str | None = None) -> None:
+        """Starts pgwake and lets it watch. From here on, every statement is judged."""
+        self.watcher = Watcher(self.processes, self.library, role or self.variant.role, self.count_workers)
         if self.recording:
-            watcher.record(self.recording)
-        self.wait_until("pgwake prints", lambda: bool(watcher.timeline) or not watcher.status.is_alive)
-        if not watcher.timeline:
-            raise watcher.status.failure("has ended")
+            self.watcher.record(self.recording)
+        self.wait_for_statement(View.WATCHER)
+        self.every(SCRAPE_INTERVAL, self.watcher.scrape)
         self.wait(seconds)
+
+    def wait_for_statement(self, view: View) -> None:
+        def has_printed() -> bool:
+            assert self.watcher
+            self.watcher.ensure_alive()
+            return bool(self.watcher.timelines[view])
+
+        self.wait_until(f"the {view} prints", has_printed)
 
     def warm_up(self, worker: Worker = ORDINARY_WORKER, traffic: Sequence[Job] = USUAL_JOBS) -> Process:
         """Shows pgwake how this queue normally behaves."""
         process = self.begin(worker, traffic)
-        self.watch(WARM_UP)
+        self.watch(max(WARM_UP, self.library.usual_wait))
         self.ensure_workers_keep_up(MOST_WAITING)
         return process
 
@@ -148,13 +210,24 @@ class Stage:
     def ensure_producer_lives(self) -> None:
         if not self.producer.is_alive:
             raise self.producer.failure("has ended")
+        if self.failure:
+            raise self.failure
+
+    def read_ledger(self) -> Ledger:
+        return Ledger(self.processes.ledger, copies=max(0, self.variant.backlog - 1))
 
     def ensure_workers_keep_up(self, most_waiting: int) -> None:
         self.ensure_producer_lives()
         if not self.count_workers():
             raise self.workers[-1].failure("has ended")
-        is_due = f"coalesce({self.library.due}, now()) <= now()"
-        waiting = self.count_jobs(f"{self.library.waiting} and {is_due}")
+        if self.library.due:
+            is_due = f"coalesce({self.library.due}, now()) <= now()"
+            waiting = self.count_jobs(f"{self.library.waiting} and {is_due}")
+        else:
+            waiting = self.read_ledger().not_begun(time.time())
+        most_waiting += int(len(self.traffic) * self.library.usual_wait)
+        if self.variant.backlog:
+            most_waiting += self.variant.backlog + MOST_WAITING
         if waiting > most_waiting:
             raise BrokenRun(f"{waiting} jobs wait in a workload that should be healthy")
 

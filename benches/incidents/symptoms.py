@@ -1,5 +1,7 @@
 """Groups of findings, and of reasons, that the truths of several faults share."""
 
+from libraries import Library
+
 #: True wherever due jobs wait longer and longer.
 JOBS_WAIT = ("oldest-ready", "falling-behind")
 #: True wherever due jobs wait and none starts.
@@ -11,3 +13,13 @@ NOTHING_STARTS_FOR_5S = "jobs started within a second, and now fifteen have wait
 WAITS_10S = "jobs started within about a second, and now one has waited ten times as long"
 RUNS_10S = "jobs of this type took 0.1 s, and this one has run a hundred times as long"
 HEARTBEAT = "the library's own limit for a missing heartbeat"
+
+
+def names_of_a_hang(library: Library) -> tuple[str, ...]:
+    """The findings that name a job that never ends."""
+    if library.locks_rows:
+        return ("job-runs-long", "rows-locked")
+    if library.dead_after is None and library.rescue_after is not None:
+        # Its lease has a fixed length, and nobody renews it.
+        return ("job-runs-long", "leases-expired", "job-repeats")
+    return ("job-runs-long",)

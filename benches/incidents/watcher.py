@@ -1,4 +1,4 @@
-"""Asks pgwake for its verdict: the headline over time, one `check`, and a recording."""
+"""Asks pgwake for its verdict in four ways, and makes a recording."""
 
 import json
 import os
@@ -9,34 +9,13 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 
-from libraries import PGWAKE, Library
-from processes import APPLICATION, Processes
-
-
-@dataclass(frozen=True)
-class Headline:
-    #: When it was printed, on the monotonic clock.
-    at: float
-    name: str
-    level: str
-    headline: str
-    detail: str
-    #: How many worker processes existed at that moment. The harness counts them, not pgwake.
-    workers: int
-
-    @property
-    def is_alarm(self) -> bool:
-        return self.level not in ("ok", "unknown")
-
-
-@dataclass(frozen=True)
-class Check:
-    started: float
-    exit_code: int
-    text: str
+from libraries import Library
+from processes import APPLICATION, Process, Processes
+from servers import free_port
+from statements import Statement, View, from_check, from_metrics, from_status, worst
 
 
 class Watcher:
@@ -46,26 +25,50 @@ class Watcher:
         self.processes = processes
         self.role = role
         self.count_workers = count_workers
-        self.options = ["--trust", APPLICATION]
-        self.options += ["--queue", "jobs"] if library is PGWAKE else []
-        self.timeline: list[Headline] = []
+        self.options = ["--trust", APPLICATION, *library.options]
+        self.timelines: dict[View, list[Statement]] = {view: [] for view in View}
+        self.port = free_port()
+        command = ["pgwake", "metrics", f"--address=127.0.0.1:{self.port}", *self.options]
+        #: The programs that must live until the run ends.
+        self.programs = [processes.start("metrics", command, role)]
+        self.start_status(View.WATCHER)
+
+    def start_status(self, view: View) -> None:
         command = ["pgwake", "status", "--json", "--watch", *self.options]
-        self.status = processes.start("status", command, role, stdout=subprocess.PIPE)
-        threading.Thread(target=self.read_headlines, daemon=True).start()
+        status = self.processes.start("status", command, self.role, stdout=subprocess.PIPE)
+        self.programs.append(status)
+        threading.Thread(target=self.read_status, args=(status, view), daemon=True).start()
 
-    def read_headlines(self) -> None:
-        assert self.status.popen.stdout
-        with self.status.popen.stdout as lines:
-            # The last line is cut short if the process is killed while it prints.
-            for line in filter(lambda line: line.endswith("\n"), lines):
-                for queue in json.loads(line).get("queues", []):
-                    said = {key: queue["diagnosis"][key] for key in ("name", "level", "headline", "detail")}
-                    self.timeline.append(Headline(time.monotonic(), workers=self.count_workers(), **said))
+    def read_status(self, status: Process, view: View) -> None:
+        assert status.popen.stdout
+        with status.popen.stdout as lines:
+            for line in lines:
+                # The last line is cut short if the process is killed while it prints.
+                queues = json.loads(line).get("queues") if line.endswith("\n") else None
+                if queues:
+                    each = [from_status(queue, time.monotonic(), self.count_workers()) for queue in queues]
+                    self.timelines[view].append(worst(each))
 
-    def check(self) -> Check:
-        started = time.monotonic()
+    def ensure_alive(self) -> None:
+        for program in self.programs:
+            if not program.is_alive:
+                raise program.failure("has ended")
+
+    def check(self) -> None:
         process = self.processes.finish("check", ["pgwake", "check", *self.options], self.role)
-        return Check(started, process.popen.returncode, process.output.split(" | ")[0].strip())
+        said = from_check(process.popen.returncode, process.output, time.monotonic(), self.count_workers())
+        self.timelines[View.CHECK].append(said)
+
+    def scrape(self) -> None:
+        connection = HTTPConnection("127.0.0.1", self.port, timeout=10)
+        try:
+            connection.request("GET", "/metrics")
+            page = connection.getresponse().read().decode()
+        except (OSError, HTTPException):
+            page = ""
+        finally:
+            connection.close()
+        self.timelines[View.METRICS].append(from_metrics(page, time.monotonic(), self.count_workers()))
 
     def record(self, file: Path) -> None:
         """Only the dashboard writes recordings, so this opens one on a terminal that nobody looks at."""

@@ -1,6 +1,8 @@
 """Faults in the workers: they're gone, frozen, too few, or serve the wrong jobs."""
 
-from libraries import GRAPHILE, PG_BOSS, PGWAKE, PROCRASTINATE, Library
+from math import inf
+
+from libraries import LIBRARIES, PGWAKE, Library
 from scenario import Truth, fault
 from stage import Stage
 from symptoms import (
@@ -11,11 +13,17 @@ from symptoms import (
     STALE_LEASE,
     STANDSTILL,
     WAITS_10S,
+    names_of_a_hang,
 )
 from workload import HANGING_JOB, USUAL_JOBS, Job, Worker
 
+#: A run ends at most this many seconds after its fault can be told.
+WATCHED_FOR = 40
+#: Where a heartbeat may be missing for longer, the age of a job tells the fault first.
+LONGEST_SILENCE = 60
 
-@fault(Truth(("no-worker",), STANDSTILL, 5, NOTHING_STARTS_FOR_5S))
+
+@fault(Truth(("no-worker",), ("scheduled-overdue", *STANDSTILL), 5, NOTHING_STARTS_FOR_5S), LIBRARIES)
 def worker_stopped(stage: Stage) -> None:
     """The only worker stops gracefully, and nobody starts another."""
     worker = stage.warm_up()
@@ -55,23 +63,29 @@ def worker_frozen(stage: Stage) -> None:
 
 
 def orphans_truth(library: Library) -> Truth:
-    if library.dead_after:
-        return Truth(("worker-gone",), ("leases-expired", "job-runs-long"), library.dead_after, HEARTBEAT)
-    # Without heartbeats, nothing proves the death. The age of the locks is all that can be said.
-    return Truth(("worker-gone", "job-runs-long"), (), 10, RUNS_10S)
+    causes = ("worker-gone", "leases-expired")
+    rescue_after = inf if library.rescue_after is None else library.rescue_after
+    if library.dead_after is not None and library.dead_after <= LONGEST_SILENCE:
+        if rescue_after > max(library.dead_after, library.poll) + WATCHED_FOR:
+            return Truth(causes, ("job-runs-long",), library.dead_after, HEARTBEAT)
+    causes_or_hang = (*causes, *names_of_a_hang(library))
+    if rescue_after > max(10, library.poll) + WATCHED_FOR:
+        # Nothing proves the death yet. The age of the locks is all that can be said.
+        return Truth(causes_or_hang, (), 10, RUNS_10S, needs_past=True)
+    why = f"the library hands the jobs out again, and they hang: {RUNS_10S}"
+    return Truth(causes_or_hang, ("job-repeats",), rescue_after + library.poll + 10, why, needs_past=True)
 
 
 def replace_busy_worker(stage: Stage, worker: Worker) -> None:
     old = stage.warm_up(worker)
     stage.add(HANGING_JOB, 2)
-    stage.wait(2)
+    stage.wait(2 + stage.library.usual_wait)
     stage.begin_fault()
     old.kill()
     stage.start_worker(worker)
 
 
-# PgQueuer's next worker takes such jobs as soon as their heartbeat is overdue, so it has no orphans.
-@fault(orphans_truth, (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE))
+@fault(orphans_truth, LIBRARIES)
 def orphans(stage: Stage) -> None:
     """A worker is killed while it runs two jobs. Its successor does all the others."""
     replace_busy_worker(stage, Worker())
@@ -86,7 +100,10 @@ def orphans_under_same_name(stage: Stage) -> None:
     replace_busy_worker(stage, Worker(name="mailer-1"))
 
 
-@fault(Truth(("type-waits",), ("worker-stuck", *STANDSTILL), 10, WAITS_10S))
+@fault(
+    Truth(("type-waits",), ("worker-stuck", "scheduled-overdue", *STANDSTILL), 10, WAITS_10S),
+    [library for library in LIBRARIES if library.has_queues],
+)
 def worker_serves_other_queue(stage: Stage) -> None:
     """After a deploy, the only worker lives, but serves a queue that has no jobs."""
     old = stage.warm_up()

@@ -23,6 +23,8 @@ class Job:
     retry: bool = True
     #: Whether it's added by a plain INSERT, without a wake-up. Only for pgwake's queue.
     unannounced: bool = False
+    #: Its number in the ledger. The stage sets it.
+    id: int = 0
 
 
 @dataclass(frozen=True)

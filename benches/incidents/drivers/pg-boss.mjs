@@ -14,7 +14,7 @@ const POLICIES = {
 
 async function start(options = {}) {
   const { PGHOST: host, PGUSER: user, PGDATABASE: database } = process.env;
-  const boss = new PgBoss({ host, user, database, instanceHeartbeatSeconds: 5, ...options });
+  const boss = new PgBoss({ host, user, database, ...options });
   boss.on("error", (error) => console.error(error.message));
   await boss.start();
   return boss;
@@ -25,7 +25,8 @@ const startClient = () => start({ supervise: false, schedule: false, max: 1 });
 function workOptions({ poll, batches, concurrency }) {
   if (poll) return { pollingIntervalSeconds: poll, batchSize: 500 };
   if (batches) return { pollingIntervalSeconds: 1, batchSize: concurrency };
-  return { pollingIntervalSeconds: 1, localConcurrency: concurrency };
+  // Each of its workers claims one job every 2 s, so two of them make one job a second.
+  return { localConcurrency: 2 * concurrency };
 }
 
 await main({
@@ -40,6 +41,12 @@ await main({
   async pause(queue) {
     const boss = await startClient();
     await boss.pauseQueue(queue);
+    await boss.stop();
+  },
+
+  async resume(queue) {
+    const boss = await startClient();
+    await boss.resumeQueue(queue);
     await boss.stop();
   },
 

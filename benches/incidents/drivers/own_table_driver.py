@@ -1,0 +1,78 @@
+"""A producer and a worker in plain SQL, for a hand-written table. Its TOML file has the statements."""
+
+import json
+import os
+import signal
+import socket
+import sys
+import threading
+import tomllib
+from pathlib import Path
+
+import psycopg
+from kit import Fields, note, report_start, run_job_blocking
+from psycopg.rows import dict_row
+
+TABLE = tomllib.loads((Path(__file__).parent / f"{os.environ['LIBRARY']}.toml").read_text())
+SQL = TABLE["sql"]
+stopping = threading.Event()
+
+
+def connect() -> psycopg.Connection[Fields]:
+    # Without prepared statements, it also works behind a pooler.
+    return psycopg.connect(autocommit=True, prepare_threshold=None, row_factory=dict_row)
+
+
+def produce() -> None:
+    connection = connect()
+    report_start()
+    for line in sys.stdin:
+        job = json.loads(line)
+        connection.execute(SQL["add"], {"kind": job["kind"], "payload": line})
+        note("added", job)
+
+
+def run_one(connection: psycopg.Connection[Fields], kinds: list[str]) -> bool:
+    """Returns whether it has done a job."""
+    name = f"{socket.gethostname()}:{os.getpid()}"
+    row = connection.execute(SQL["claim"], {"kinds": kinds, "worker": name}).fetchone()
+    if row is None:
+        return False
+    try:
+        run_job_blocking(row["payload"])
+    except ConnectionError as error:
+        connection.execute(SQL["fail"], {"id": row["id"], "error": str(error)})
+    else:
+        connection.execute(SQL["finish"], {"id": row["id"]})
+    return True
+
+
+def serve(kinds: list[str]) -> None:
+    with connect() as connection:
+        while not stopping.is_set():
+            if TABLE.get("locks_rows"):
+                with connection.transaction():
+                    was_busy = run_one(connection, kinds)
+            else:
+                was_busy = run_one(connection, kinds)
+            if not was_busy:
+                stopping.wait(TABLE["poll"])
+
+
+def work(worker: Fields) -> None:
+    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+    threads = [threading.Thread(target=serve, args=(worker["kinds"],)) for _ in range(worker["concurrency"])]
+    for thread in threads:
+        thread.start()
+    report_start()
+    for thread in threads:
+        thread.join()
+
+
+if __name__ == "__main__":
+    if sys.argv[2] == "install":
+        connect().execute(SQL["create"])
+    elif sys.argv[2] == "produce":
+        produce()
+    else:
+        work(json.loads(sys.argv[3]))
