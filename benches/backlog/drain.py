@@ -5,6 +5,7 @@ import time
 from argparse import Namespace
 from dataclasses import dataclass, field
 
+from copies import NO_TRIGGERS, copy_only_job
 from harness import (
     WATCHER,
     Cluster,
@@ -105,17 +106,10 @@ class Drain:
                 raise producer.failure(f"of {library.name} added no job")
             time.sleep(0.2)
         producer.kill()
-        columns = database.sql(
-            f"""select string_agg(quote_ident(attname), ', ') from pg_attribute where attrelid = '{table}'::regclass
-                and attnum > 0 and not attisdropped and attgenerated = '' and attname <> 'id'"""
-        )
-        database.sql(
-            # Row triggers would send a wake-up for each copy.
-            "set session_replication_role = replica",
-            *(f"update {table} set {column} = {value}" for column, value in self.backlog.times.items()),
-            f"insert into {table} ({columns}) select {columns} from {table}, generate_series(2, {jobs})",
-            *self.backlog.afterwards,
-        )
+        times = [f"update {table} set {column} = {value}" for column, value in self.backlog.times.items()]
+        database.sql(NO_TRIGGERS, *times)
+        copy_only_job(database, table, jobs)
+        database.sql(NO_TRIGGERS, *self.backlog.afterwards)
         # A session reports its inserts when it ends. They would count twice if that came after the analysis.
         database.sql("vacuum analyze")
         report_progress(f"{library.name} has {jobs:,} jobs")

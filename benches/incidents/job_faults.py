@@ -6,7 +6,15 @@ from libraries import GRAPHILE, LIBRARIES, PG_BOSS, PGQUEUER, PGWAKE, WITH_KEYS,
 from processes import Process
 from scenario import Truth, fault
 from stage import Stage
-from symptoms import HEARTBEAT, JOBS_WAIT, RUNS_10S, STALE_LEASE, STANDSTILL, WAITS_10S, names_of_a_hang
+from symptoms import (
+    HEARTBEAT,
+    JOBS_WAIT,
+    RUNS_10S,
+    STALE_LEASE,
+    STANDSTILL,
+    WAITS_10S,
+    names_of_a_hang,
+)
 from workload import HANGING_JOB, HOUR, USUAL_JOBS, Job, Worker
 
 FAILURES = ("failing",)

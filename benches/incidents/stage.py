@@ -188,7 +188,7 @@ class Stage:
     def warm_up(self, worker: Worker = ORDINARY_WORKER, traffic: Sequence[Job] = USUAL_JOBS) -> Process:
         """Shows pgwake how this queue normally behaves."""
         process = self.begin(worker, traffic)
-        self.watch(max(WARM_UP, self.library.usual_wait))
+        self.watch(WARM_UP + self.library.usual_wait)
         self.ensure_workers_keep_up(MOST_WAITING)
         return process
 

@@ -9,7 +9,7 @@ STANDSTILL = (*JOBS_WAIT, "nothing-starts")
 #: True while a job that no live worker runs is still marked as running.
 STALE_LEASE = ("leases-expired", "job-runs-long", "nothing-finishes")
 
-NOTHING_STARTS_FOR_5S = "jobs started within a second, and now fifteen have waited for up to 5 s"
+NOTHING_STARTS_FOR_5S = "jobs started at the next poll or sooner, and now fifteen have waited for up to 5 s"
 WAITS_10S = "jobs started within about a second, and now one has waited ten times as long"
 RUNS_10S = "jobs of this type took 0.1 s, and this one has run a hundred times as long"
 HEARTBEAT = "the library's own limit for a missing heartbeat"

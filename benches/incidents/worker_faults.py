@@ -65,9 +65,9 @@ def worker_frozen(stage: Stage) -> None:
 def orphans_truth(library: Library) -> Truth:
     causes = ("worker-gone", "leases-expired")
     rescue_after = inf if library.rescue_after is None else library.rescue_after
-    if library.dead_after is not None and library.dead_after <= LONGEST_SILENCE:
-        if rescue_after > max(library.dead_after, library.poll) + WATCHED_FOR:
-            return Truth(causes, ("job-runs-long",), library.dead_after, HEARTBEAT)
+    dead_after = inf if library.dead_after is None else library.dead_after
+    if dead_after <= LONGEST_SILENCE and rescue_after > max(dead_after, library.poll) + WATCHED_FOR:
+        return Truth(causes, ("job-runs-long",), dead_after, HEARTBEAT)
     causes_or_hang = (*causes, *names_of_a_hang(library))
     if rescue_after > max(10, library.poll) + WATCHED_FOR:
         # Nothing proves the death yet. The age of the locks is all that can be said.
