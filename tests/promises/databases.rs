@@ -6,9 +6,9 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio_postgres::Client;
 
-use crate::program::run;
+use crate::program::{home, run};
 use crate::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
-use crate::support::{DEADLINE, Db, server};
+use crate::support::{DEADLINE, Db, database, server};
 
 /// A line of `expected.jsonl`.
 #[derive(Deserialize)]
@@ -30,14 +30,53 @@ async fn schema_v6_opens_whole() {
 
 #[tokio::test]
 async fn schema_v14_opens_whole() {
-    let db = opens_whole("bec89912").await;
+    assert_pauses_hold(&opens_whole("bec89912").await);
+}
+
+#[tokio::test]
+async fn schema_v16_opens_whole() {
+    assert_pauses_hold(&opens_whole("7fc8fe51").await);
+}
+
+#[tokio::test]
+async fn a_profile_saved_in_the_dashboard_opens_its_table() {
+    let commit = "7fc8fe51";
+    let db = database().await;
+    db.connect().await.batch_execute(&read(commit, "own-table.sql")).await.unwrap();
+    // No option names the profile, so pgwake must find it where the dashboard saved it.
+    let folder = tempfile::tempdir().unwrap();
+    let config = folder.path().join("config.toml");
+    let profiles = folder.path().join("profiles");
+    std::fs::copy(home().join(".config/pgwake/config.toml"), &config).unwrap();
+    std::fs::create_dir(&profiles).unwrap();
+    std::fs::write(profiles.join("email_tasks.toml"), read(commit, "own-profile.toml")).unwrap();
+    let option = format!("--config {}", config.display());
+
+    let mut expected = parse_expected(&read(commit, "own-expected.jsonl"));
+    for line in &mut expected {
+        line.command = format!("{} {option}", line.command);
+    }
+    let found = side_by_side(&expected, |expected| compare_output(&db, expected)).concat();
+    assert!(found.is_empty(), "the saved profile of {commit}:\n{}", found.join("\n"));
+
+    // pgwake refuses these commands for a guessed table.
+    for command in ["job release 5 --yes", "job retry 2 --yes"] {
+        succeed(&db, &format!("{command} {option}"));
+    }
+    succeed(&db, &format!("work {option} --until-empty -- true"));
+    let sent = "select array_agg(id order by id) from email_tasks where state = 'sent'";
+    let sent: Vec<i64> = db.connect().await.query_one(sent, &[]).await.unwrap().get(0);
+    assert_eq!(sent, [1, 2, 3, 5, 6, 9, 10]);
+}
+
+fn assert_pauses_hold(db: &Db) {
     // The type of job 10 is paused, and so is the whole queue `mail`.
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9"]);
-    assert_eq!(run_due_jobs(&db, "outbox"), ["3", "5", "6", "9", "10"]);
-    assert_eq!(run_due_jobs(&db, "mail"), [""; 0]);
-    succeed(&db, "job resume --queue mail --all --yes");
-    assert_eq!(run_due_jobs(&db, "mail"), ["3", "5", "6", "9", "10"]);
-    assert_eq!(succeed(&db, "enqueue --queue mail greet").trim(), "11");
+    assert_eq!(run_due_jobs(db, "jobs"), ["3", "5", "6", "9"]);
+    assert_eq!(run_due_jobs(db, "outbox"), ["3", "5", "6", "9", "10"]);
+    assert_eq!(run_due_jobs(db, "mail"), [""; 0]);
+    succeed(db, "job resume --queue mail --all --yes");
+    assert_eq!(run_due_jobs(db, "mail"), ["3", "5", "6", "9", "10"]);
+    assert_eq!(succeed(db, "enqueue --queue mail greet").trim(), "11");
 }
 
 /// Returns the migrated database.
@@ -75,10 +114,14 @@ async fn all_rows(client: &Client) -> Value {
     Value::Object(all)
 }
 
+fn parse_expected(text: &str) -> Vec<Expected> {
+    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
 fn assert_shown(commit: &str, db: &Db, when: &str) {
     let text =
         CORRECTED.iter().fold(read(commit, "expected.jsonl"), |text, (was, is)| text.replace(was, is));
-    let expected: Vec<Expected> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let expected = parse_expected(&text);
     let found = side_by_side(&expected, |expected| compare_output(db, expected)).concat();
     assert!(found.is_empty(), "the database of {commit}, {when}:\n{}", found.join("\n"));
 }

@@ -1,4 +1,4 @@
-//! The embedding examples of earlier commits still compile, and run a job.
+//! The embedding examples of earlier commits still compile, and run a job. Documented items keep their paths.
 
 use std::process::{Child, Command, ExitCode};
 
@@ -31,6 +31,12 @@ macro_rules! eprintln {
     }};
 }
 
+#[allow(unused_imports)]
+#[rustfmt::skip]
+#[path = "stored/7fc8fe51/items.rs"]
+mod documented_items;
+
+// 7fc8fe51 has the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]
 #[path = "stored/bec89912/embed.rs"]

@@ -34,6 +34,8 @@ fn every_setting_keeps_its_value() {
         let mut old = parse_toml(&read(commit, "config.toml"));
         // `pgwake config` doesn't print targets, which may hold passwords.
         remove(&mut old, "targets");
+        // It doesn't print the limits of single queues either.
+        remove(&mut old, "limits");
         for (old_name, name) in [("next-ledger", "next-queue"), ("backlog", "jobs")] {
             if let Some(keys) = remove(&mut old["keys"], old_name) {
                 old["keys"][name] = keys;
@@ -57,12 +59,25 @@ fn a_target_keeps_its_values() {
             "bar": target.bar,
             "read_only": target.read_only,
             "profiles": target.profiles,
+            "trust": target.trust,
+            "each_database": target.each_database,
         });
         for (key, value) in target.conninfo.split(' ').filter_map(|pair| pair.split_once('=')) {
             today[key] = json!(value.trim_matches('\''));
         }
         assert_kept(commit, &parse_toml(&read(commit, "config.toml"))["targets"][&target.name], &today);
     }
+}
+
+#[test]
+fn the_limits_of_a_queue_and_a_type_keep_their_values() {
+    let settings = Settings::parse(&read("7fc8fe51", "config.toml"), "7fc8fe51").unwrap();
+    let old = json!([
+        { "queue": "oban", "job_type": null, "oldest_ready_s": 300.0, "longest_run_s": 1800.0,
+          "on_demand": true, "rescue_after_s": 7200.0 },
+        { "queue": "oban", "job_type": "reports/App.Monthly", "oldest_ready_s": 3600.0, "longest_run_s": 5400.0 },
+    ]);
+    assert_kept("limits", &old, &json!(settings.limits));
 }
 
 /// The keys that both kinds of profiles have, added to `rest`.
