@@ -1,5 +1,6 @@
 """Chancy's migrations, client and worker. Each kind of job has its own queue, and a tag selects it."""
 
+import asyncio
 import dataclasses
 import logging
 
@@ -53,6 +54,9 @@ async def work(worker: Fields) -> None:
                 wider = dataclasses.replace(queue, concurrency=worker["concurrency"])
                 await chancy.declare(wider, upsert=True)
         async with Worker(chancy, tags={f"kind={kind}" for kind in worker["kinds"]}) as running:
+            # The worker finds its queues in the background.
+            while not running.executors.keys() >= set(worker["kinds"]):
+                await asyncio.sleep(0.05)
             report_start()
             await running.wait_for_shutdown()
 
