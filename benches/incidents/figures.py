@@ -14,9 +14,10 @@ SPARE_JOBS = 2
 #: An estimated count may be off by this share.
 ESTIMATE = 0.2
 #: A rate may be that of any of these windows, in seconds, and off by this factor.
-WINDOWS = (3, 5, 10, 20, 30, 60, 120, 300)
+WINDOWS = (1, 2, 3, 5, 10, 20, 30, 60, 120, 300)
+#: Longer windows reach back before a short run, so they would excuse any rate that is too low.
+LONGEST_FULL_WINDOW = 30
 RATE_FACTOR = 1.5
-SPARE_RATE = 0.2
 #: A figure counts once it has been untrue in this many samples in a row.
 SAMPLES = 3
 RATES = {"arrived_per_second": "added", "done_per_second": "done", "failed_per_second": "failed"}
@@ -59,15 +60,17 @@ def least_ready(ledger: Ledger, said: Statement, at: float) -> float:
 
 
 def true_rates(ledger: Ledger, event: str, at: float) -> Range:
-    rates = []
+    least = inf
+    most = 0.0
     for seconds in WINDOWS:
-        for until in (at - SKEW, at, at + SKEW):
-            rates.append(ledger.rate(event, until, seconds))
-    # The long windows reach back before the run, so they would excuse any rate that is too low.
-    recent = rates[: 3 * WINDOWS.index(60)]
-    if max(rates) == 0:
-        return Range(0, 0)
-    return Range(max(0, min(recent) / RATE_FACTOR - SPARE_RATE), max(rates) * RATE_FACTOR + SPARE_RATE)
+        for half_seconds in range(-2 * SKEW, 2 * SKEW + 1):
+            jobs = ledger.count_within(event, at + half_seconds / 2, seconds)
+            # A job at the edge of a window may fall on either side.
+            if jobs:
+                most = max(most, (jobs + 1) / seconds)
+            if seconds <= LONGEST_FULL_WINDOW:
+                least = min(least, (jobs - 1) / seconds)
+    return Range(max(0, least / RATE_FACTOR), most * RATE_FACTOR)
 
 
 def true_range(name: str, said: Statement, ledger: Ledger) -> Range:

@@ -23,8 +23,8 @@ class Ledger:
         copies = self.copies if event == "added" else 0
         return copies + bisect_right(self.times[event], until)
 
-    def rate(self, event: str, until: float, seconds: float) -> float:
-        return (self.count(event, until) - self.count(event, until - seconds)) / seconds
+    def count_within(self, event: str, until: float, seconds: float) -> int:
+        return self.count(event, until) - self.count(event, until - seconds)
 
     def not_begun(self, at: float) -> int:
         """At least this many jobs have had no attempt."""
