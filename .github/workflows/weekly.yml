@@ -27,3 +27,11 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: tests/peers/run --newest
+
+  time-limits:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: benches/run.sh worker_limits

@@ -28,9 +28,6 @@ const fn ms(figure: &'static str, most: f64) -> Limit {
     at_most(figure, most, "ms")
 }
 
-/// Once the headline names a cause, the first run of `status` and of `check` names it, too.
-const FIRST_RUN: Limit = ms("runs of commands that miss it", 100.0);
-
 pub const SCENARIOS: &[Scenario] = &[
     scenario("worker", "the_four_scan_reasons", &[ms("job found after the fallback interval", 2_000.0)]),
     scenario("worker", "eager_mode", &[ms("eager scan after a wake-up", 400.0)]),
@@ -98,48 +95,39 @@ pub const SCENARIOS: &[Scenario] = &[
             ms("exit of the worker", 6_000.0),
         ],
     ),
-    scenario("demo", "every_worker_was_killed", &[ms("headline", 3_000.0), FIRST_RUN]),
-    scenario("demo", "no_worker_has_ever_run", &[ms("headline", 1_000.0), FIRST_RUN]),
-    scenario("demo", "due_rows_are_locked", &[ms("headline", 3_000.0), FIRST_RUN]),
-    scenario("demo", "the_table_is_locked", &[ms("headline", 2_000.0), FIRST_RUN]),
-    scenario("demo", "wake_ups_are_muted", &[ms("headline", 4_000.0), FIRST_RUN]),
-    scenario("demo", "a_foreign_listener_has_a_long_transaction", &[ms("headline", 7_000.0), FIRST_RUN]),
-    scenario("demo", "a_listener_that_ran_other", &[ms("headline", 32_000.0), FIRST_RUN]),
+    scenario("demo", "every_worker_was_killed", &[ms("headline", 3_000.0)]),
+    scenario("demo", "no_worker_has_ever_run", &[ms("headline", 1_000.0)]),
+    scenario("demo", "due_rows_are_locked", &[ms("headline", 3_000.0)]),
+    scenario("demo", "the_table_is_locked", &[ms("headline", 2_000.0)]),
+    scenario("demo", "wake_ups_are_muted", &[ms("headline", 4_000.0)]),
+    scenario("demo", "a_foreign_listener_has_a_long_transaction", &[ms("headline", 7_000.0)]),
+    scenario("demo", "a_listener_that_ran_other", &[ms("headline", 32_000.0)]),
     scenario(
         "demo",
         "the_notification_queue_is_full",
-        &[ms("headline", 3_000.0), FIRST_RUN, ms("the listener is named", 10_000.0)],
+        &[ms("headline", 3_000.0), ms("the listener is named", 10_000.0)],
     ),
-    scenario("demo", "a_listener_does_not_read", &[ms("headline", 6_000.0), FIRST_RUN]),
-    scenario("demo", "a_commit_waits_for_a_standby", &[ms("headline", 3_000.0), FIRST_RUN]),
+    scenario("demo", "a_listener_does_not_read", &[ms("headline", 6_000.0)]),
+    scenario("demo", "a_commit_waits_for_a_standby", &[ms("headline", 3_000.0)]),
     scenario(
         "demo",
         "the_server_is_read_only",
-        &[ms("headline", 3_000.0), FIRST_RUN, ms("the change is noticed", 3_000.0)],
+        &[ms("headline", 3_000.0), ms("the change is noticed", 3_000.0)],
     ),
-    scenario("demo", "workers_were_killed_and_their", &[ms("headline", 6_000.0), FIRST_RUN]),
+    scenario("demo", "workers_were_killed_and_their", &[ms("headline", 6_000.0)]),
     scenario(
         "demo",
         "a_worker_crashed_with_half_hour_leases",
-        &[
-            ms("headline", 4_000.0),
-            FIRST_RUN,
-            ms("the alert fires", 6_000.0),
-            ms("healthy again", 10_000.0),
-        ],
+        &[ms("headline", 4_000.0), ms("the alert fires", 6_000.0), ms("healthy again", 10_000.0)],
     ),
-    scenario("demo", "the_demos_listener_has_a_long_transaction", &[ms("headline", 7_000.0), FIRST_RUN]),
+    scenario("demo", "the_demos_listener_has_a_long_transaction", &[ms("headline", 7_000.0)]),
     scenario(
         "demo",
         "an_old_snapshot_keeps_dead",
-        &[ms("headline", 3_000.0), FIRST_RUN, ms("healthy again", 60_000.0)],
+        &[ms("headline", 3_000.0), ms("healthy again", 60_000.0)],
     ),
-    scenario("demo", "nobody_claims_one_type_of_job", &[ms("headline", 15_000.0), FIRST_RUN]),
-    scenario(
-        "demo",
-        "a_worker_sends_heartbeats_and_claims_nothing",
-        &[ms("headline", 60_000.0), FIRST_RUN],
-    ),
+    scenario("demo", "nobody_claims_one_type_of_job", &[ms("headline", 15_000.0)]),
+    scenario("demo", "a_worker_sends_heartbeats_and_claims_nothing", &[ms("headline", 60_000.0)]),
     scenario("demo", "lessons::", &[ms("the lesson", 30_000.0)]),
     scenario("demo", "late_commit_passes_with_network_latency", &[ms("recovery", 3_000.0)]),
     scenario("demo", "wakeups_lost_catches_a_worker", &[ms("recovery", 4_000.0)]),
@@ -161,6 +149,11 @@ pub const SCENARIOS: &[Scenario] = &[
         "sampler",
         "network_latency_does_not_lengthen",
         &[ms("the interval", 1_000.0), ms("the slow interval", 15_000.0), ms("a pass", 1_000.0)],
+    ),
+    scenario(
+        "sampler",
+        "one_slow_statement",
+        &[at_most("passes that blame the transaction", 0.0, "passes")],
     ),
     scenario("sampler", "a_type_that_changes_is", &[ms("new counts", 3_000.0)]),
     scenario("sampler", "causes_of_jobs_that_were", &[ms("new causes", 8_000.0)]),

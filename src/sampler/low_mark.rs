@@ -124,3 +124,33 @@ impl LowMark {
         self.blocker.clone().filter(|_| self.is_confirmed).map(|blocker| OldSnapshot { blocker, read_ms })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether full reads that took these times, in milliseconds, are evidence of an old snapshot.
+    fn is_confirmed_by(counts_ms: &[u64], first_job_ms: u64) -> bool {
+        let mut mark = LowMark::default();
+        for ms in counts_ms {
+            let found = Found {
+                took: Some(Duration::from_millis(*ms)),
+                first_job_took: Duration::from_millis(first_job_ms),
+                now: DateTime::UNIX_EPOCH,
+                first_ready: None,
+                first_lease: None,
+            };
+            mark.update(true, &found, Duration::from_secs(1));
+        }
+        mark.is_confirmed
+    }
+
+    #[test]
+    fn it_takes_two_slow_statements_to_blame_an_old_snapshot() {
+        assert!(!is_confirmed_by(&[100], 1));
+        assert!(!is_confirmed_by(&[100, 1, 100], 1));
+        assert!(!is_confirmed_by(&[1], 100));
+        assert!(is_confirmed_by(&[100, 100], 1));
+        assert!(is_confirmed_by(&[100], 100));
+    }
+}

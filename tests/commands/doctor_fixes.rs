@@ -4,7 +4,7 @@
 use crate::support;
 use std::time::Instant;
 
-use crate::checkup::{doctor, doctor_once, migrated_on, paste, plain_jobs, quick_server, server};
+use crate::checkup::{doctor, migrated_on, paste, plain_jobs, quick_server, server};
 use crate::support::figures::report_time;
 use crate::support::proxy::Proxy;
 use crate::support::queue::run as sql;
@@ -158,7 +158,7 @@ async fn a_server_that_stops_answering_fails_the_checkup_without_hanging_it() {
     proxy.hold(true);
     let text = proxy.conninfo(&db.name);
     let began = Instant::now();
-    let report = tokio::task::spawn_blocking(move || doctor_once(&text, &[])).await.unwrap();
+    let report = tokio::task::spawn_blocking(move || doctor(&text, &[])).await.unwrap();
     report_time("the checkup", began.elapsed());
     assert_eq!(report.code, 1);
     assert_eq!(report.trouble("session", "stopped answering")["standing"], "fail");

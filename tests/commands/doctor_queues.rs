@@ -1,14 +1,14 @@
 //! `pgwake doctor` on problems that build up over time: dead rows, old workers, a newer schema, a filling notification
 //! queue.
 
-use crate::checkup::{Report, doctor, doctor_once, migrated_on, paste, plain_jobs, quick_server, server};
+use crate::checkup::{Report, doctor, migrated_on, paste, plain_jobs, quick_server, server};
 use crate::support::queue::run as sql;
 use crate::support::{DEADLINE, database_on, wait_until};
 
 /// Runs the doctor until `check` reports a problem, because the server's statistics lag behind.
 async fn until(conninfo: &str, more: &[&str], check: &str) -> Report {
     wait_until(check, DEADLINE, async || {
-        let report = doctor_once(conninfo, more);
+        let report = doctor(conninfo, more);
         (report.has_trouble(check) && !report.has_timed_out(check)).then_some(report)
     })
     .await

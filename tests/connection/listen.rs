@@ -1,7 +1,7 @@
 //! The LISTEN session: it's verified before it counts as up, reports every loss, and reconnects by itself.
 
 use crate::support;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::support::listening::{Listening, config, quick};
 use crate::support::proxy::Proxy;
@@ -172,18 +172,25 @@ async fn a_listener_killed_20_times_reports_20_losses_and_leaks_no_session() {
 async fn the_listener_backs_off_when_its_sessions_end_immediately() {
     let db = database().await;
     let client = db.connect().await;
-    // On a busy machine a session may live too long to count as short. If so, start over.
-    wait_until("growing pauses", DEADLINE, async || {
-        let (mut listening, mut up) = Listening::up(config(db.conninfo(), &["work"])).await;
-        let began = Instant::now();
-        for n in 2..=5 {
-            terminate(&client, up.pid).await;
-            up = listening.generation(n).await;
+    let (mut listening, mut up) = Listening::up(config(db.conninfo(), &["work"])).await;
+    // The listener reports how long each session lived. Every short one in a row must double the pause.
+    let mut short_in_a_row = 0;
+    while short_in_a_row < 3 {
+        assert!(up.generation < 50, "too few short sessions: {:?}", listening.told.listens());
+        terminate(&client, up.pid).await;
+        up = listening.generation(up.generation + 1).await;
+        let told = listening.told.listens();
+        let lived_ms = told.iter().rev().find_map(|event| match event {
+            Listen::Down { up_ms, .. } => Some(*up_ms),
+            _ => None,
+        });
+        if lived_ms.unwrap() < 400 {
+            assert!(up.phases.connected_ms >= 200 << short_in_a_row, "{told:?}");
+            short_in_a_row += 1;
+        } else {
+            short_in_a_row = 0;
         }
-        // The pauses are 0.2 + 0.4 + 0.8 + 1.6 s. Three of them are enough.
-        (began.elapsed() >= Duration::from_millis(1400)).then_some(())
-    })
-    .await;
+    }
 }
 
 #[tokio::test]

@@ -131,16 +131,12 @@ async fn with_transaction_pooling_the_dashboard_switches_to_polling() {
     let server = server();
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
-    let pooler = Pooler::start(&server, "transaction").await;
-    // On a busy machine the first check can miss the pooler, and only a heartbeat finds it. If so, start over.
-    let screen = support::wait_until("the first check finds the pooler", support::DEADLINE, async || {
-        let began = Instant::now();
-        let screen = Screen::start(&[&pooler.conninfo(&db.name)], &[], (140, 36));
-        let text = screen.wait("the event", |t| t.contains("arrive here, polling only"));
-        report_time("switch to polling", began.elapsed());
-        (!text.contains("listener lost")).then_some(screen)
-    })
-    .await;
+    // With one backend, the first check always sees that two sessions share it.
+    let pooler = Pooler::with(&server, "transaction", "default_pool_size = 1\n").await;
+    let began = Instant::now();
+    let screen = Screen::start(&[&pooler.conninfo(&db.name)], &[], (140, 36));
+    screen.wait("the event", |t| t.contains("arrive here, polling only"));
+    report_time("switch to polling", began.elapsed());
     let client = db.connect().await;
     sql(&client, "select pgwake.enqueue('mail', '{}') from generate_series(1, 12)").await;
     screen.wait("what has arrived", |t| t.contains("12 ready") || t.contains("ready 12"));

@@ -23,6 +23,19 @@ struct Scene {
 impl Scene {
     /// Expired leases, of which each batch takes `seconds`. No test waits for all of them.
     async fn new(seconds: f64) -> Self {
+        Self::with_batches_that(&format!("perform pg_sleep({seconds})")).await
+    }
+
+    /// Expired leases, of which the first batch lasts until [`Scene::end_the_batch_when_awaited`].
+    async fn held() -> Self {
+        // A lock wouldn't do, because pgwake waits only briefly for one.
+        Self::with_batches_that(
+            "while not exists (select from public.gate) loop perform pg_sleep(0.05); end loop",
+        )
+        .await
+    }
+
+    async fn with_batches_that(wait: &str) -> Self {
         let db = migrated().await;
         let sql = db.connect().await;
         let fill = format!(
@@ -30,8 +43,9 @@ impl Scene {
              select 'mail', 'running', 1, 'w1', now() - interval '10 min', gen_random_uuid()
              from generate_series(1, {JOBS});
              analyze pgwake.jobs;
+             create table public.gate ();
              create function slow() returns trigger language plpgsql as
-               'begin perform pg_sleep({seconds}); return null; end';
+               'begin {wait}; return null; end';
              create trigger slow after update on pgwake.jobs execute function slow()"
         );
         sql.batch_execute(&fill).await.unwrap();
@@ -55,6 +69,11 @@ impl Scene {
         wait_until("a batch", DEADLINE, async || (self.number(busy).await > 0).then_some(())).await;
     }
 
+    async fn end_the_batch_when_awaited(&self, screen: &Screen) {
+        screen.wait_for("waiting for the server");
+        self.sql.batch_execute("insert into public.gate default values").await.unwrap();
+    }
+
     /// Waits for the program's end, and compares its last words with the table.
     async fn expect_report(&self, screen: &mut Screen) {
         screen.end();
@@ -70,10 +89,11 @@ impl Scene {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dashboard_that_quits_waits_for_a_slow_batch_and_says_how_far_it_got() {
-    let scene = Scene::new(3.0).await;
+    let scene = Scene::held().await;
     let mut screen = Screen::start(&[scene.db.conninfo(), "--queue", "jobs"], &[], SIZE);
     scene.release_in(&mut screen).await;
     screen.press(CTRL_C);
+    scene.end_the_batch_when_awaited(&screen).await;
     scene.expect_report(&mut screen).await;
 }
 
@@ -90,7 +110,7 @@ async fn a_signal_to_a_dashboard_leaves_the_result_in_the_terminal() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fleet_reports_the_action_of_a_dashboard_that_was_left() {
-    let scene = Scene::new(3.0).await;
+    let scene = Scene::held().await;
     let config = Config::of(&[("shop", scene.db.conninfo(), "profiles = ['jobs']")]);
     let mut screen = Screen::start(&["--fleet"], &config.env(), SIZE);
     screen.wait_for("shop / jobs");
@@ -103,6 +123,7 @@ async fn a_fleet_reports_the_action_of_a_dashboard_that_was_left() {
     screen.press("0");
     screen.wait_for("pgwake fleet");
     screen.press("q");
+    scene.end_the_batch_when_awaited(&screen).await;
     scene.expect_report(&mut screen).await;
 }
 

@@ -230,18 +230,17 @@ async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
 async fn a_timed_out_command_can_clean_up_even_if_it_floods_stderr() {
     let scene = Scene::new("deadline").await;
     let script = scene.folder.join("tidy.sh");
-    // On a busy machine, the shortest timeout may come before the command has set its trap.
-    for timeout in ["1s", "5s", "25s"] {
-        let add = "insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)";
-        scene.sql.batch_execute(add).await.unwrap();
-        let args = ["work", scene.db.conninfo(), "--profile", "jobs", "--until-empty"];
-        let command = ["--job-timeout", timeout, "--", "sh", script.to_str().unwrap()];
-        let ran = run(&[&args[..], &command].concat(), &[("D", scene.folder.to_str().unwrap())], "");
-        assert_eq!(ran.code, 0, "{ran:?}");
-        if scene.folder.join("began").exists() {
-            break;
-        }
-    }
+    scene
+        .sql
+        .batch_execute("insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)")
+        .await
+        .unwrap();
+    let args = ["work", scene.db.conninfo(), "--profile", "jobs", "--until-empty"];
+    // The timeout is also the deadline for the command to set its trap.
+    let command = ["--job-timeout", "10s", "--", "sh", script.to_str().unwrap()];
+    let ran = run(&[&args[..], &command].concat(), &[("D", scene.folder.to_str().unwrap())], "");
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert!(scene.folder.join("began").exists(), "{ran:?}");
     assert!(scene.folder.join("tidy").exists());
 }
 

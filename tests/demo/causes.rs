@@ -16,7 +16,7 @@ use tokio::sync::broadcast::{self, error::TryRecvError};
 use tokio_postgres::Client;
 
 use crate::light::{self, Running};
-use crate::program::{Ran, run};
+use crate::program::run;
 use crate::support::figures::{is_benchmark, report_skipped, report_time};
 use crate::support::queue::{ask, conninfo, number, run as sql};
 use crate::support::{DEADLINE, backend_pid, connect, library, wait_until};
@@ -142,7 +142,7 @@ impl Watched {
         .await;
     }
 
-    /// Waits until the headline reports the cause, and then until `status` and `check` report it too.
+    /// Waits until the headline reports the cause, and asserts that `status` and `check` then report it too.
     async fn names(&mut self, name: &str, code: i32) {
         self.headline_names(name).await;
         self.commands_name(name, code);
@@ -157,24 +157,12 @@ impl Watched {
         std::fs::write(&config, self.settings.to_toml()).unwrap();
         let queue = self.sampler.queues()[0].name();
         let options = ["--config", config.path().to_str().unwrap(), "--profile", queue, &self.conninfo];
-        // A command sees only a moment, in which a busy machine may add a second finding.
-        let until = |command: &[&str], names_it: &dyn Fn(&Ran) -> bool| {
-            let began = Instant::now();
-            loop {
-                let waited = began.elapsed();
-                let ran = run(&[command, &options].concat(), &[], "");
-                if names_it(&ran) {
-                    return report_time("runs of commands that miss it", waited);
-                }
-                assert!(began.elapsed() < DEADLINE, "no {name}: {ran:?}");
-            }
-        };
-        until(&["status", "--json"], &|ran| {
-            let status: serde_json::Value = serde_json::from_str(&ran.out).unwrap_or_default();
-            status["queues"][0]["diagnosis"]["name"] == name
-        });
+        let ran = run(&[&["status", "--json"][..], &options].concat(), &[], "");
+        let status: serde_json::Value = serde_json::from_str(&ran.out).unwrap_or_default();
+        assert_eq!(status["queues"][0]["diagnosis"]["name"], name, "{ran:?}");
         let title = find(name).unwrap().1.title;
-        until(&["check"], &|ran| ran.code == code && ran.out.contains(title));
+        let ran = run(&[&["check"][..], &options].concat(), &[], "");
+        assert!(ran.code == code && ran.out.contains(title), "no {name}: {ran:?}");
     }
 }
 

@@ -80,26 +80,15 @@ fn record_recoveries(report: &Report) {
     }
 }
 
+/// The timeout is the deadline for each step before the flaw. The step with the flaw waits for all of it.
 async fn breaks(name: &str, worker: &Twin, promise: &str) {
-    breaks_within(Duration::from_secs(6), name, worker, promise).await;
+    breaks_within(Duration::from_secs(20), name, worker, promise).await;
 }
 
-/// On a busy machine, a short `timeout` may end the drill before it gets to the flaw. It then runs with a longer one.
 async fn breaks_within(timeout: Duration, name: &str, worker: &Twin, promise: &str) {
-    let drills = drill::find_drills(&[name.to_owned()]).unwrap();
-    let mut outcomes = Vec::new();
-    for patience in [timeout, 3 * timeout, 9 * timeout] {
-        let options = DrillOptions { server: light::server(), worker, patience };
-        let outcome = drill::run(&drills, &options, |_| ()).await;
-        if let Ok([report]) = outcome.as_deref() {
-            assert!(!report.held(), "{:?}: {report:?}", worker.flaw);
-            if report.broken.iter().any(|broken| broken.contains(promise)) {
-                return;
-            }
-        }
-        outcomes.push(outcome);
-    }
-    panic!("{:?}: {outcomes:?}", worker.flaw);
+    let report = run(name, worker, timeout).await;
+    assert!(!report.held(), "{:?}: {report:?}", worker.flaw);
+    assert!(report.broken.iter().any(|broken| broken.contains(promise)), "{:?}: {report:?}", worker.flaw);
 }
 
 #[tokio::test]
@@ -173,7 +162,7 @@ async fn listener_cut_catches_a_worker_that_does_not_scan_after_reconnecting() {
 #[tokio::test]
 async fn listener_frozen_catches_a_worker_without_a_heartbeat() {
     // Wait longer than a heartbeat plus its deadline, since even a correct worker needs that long to notice.
-    let (timeout, wrong) = (Duration::from_secs(16), Twin::with(Flaw::NoHeartbeat));
+    let (timeout, wrong) = (Duration::from_secs(30), Twin::with(Flaw::NoHeartbeat));
     let promise = "session Frozen, jobs should be found: 5 of 15";
     tokio::join!(holds("listener-frozen"), breaks_within(timeout, "listener-frozen", &wrong, promise));
 }

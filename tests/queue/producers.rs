@@ -3,11 +3,12 @@
 use crate::support;
 use std::time::Duration;
 
+use crate::support::Db;
 use crate::support::notifications::Ears;
 use crate::support::queue::{ask, migrated, number, run, session_for};
-use crate::support::{DEADLINE, Db, wait_until};
 use crate::work::{Bench, Effects, settings};
 use pgwake::config;
+use pgwake::model::{ScanReason, WorkerEvent};
 use pgwake::postgres::Purpose;
 use pgwake::queue::create_queue;
 use tokio_postgres::Client;
@@ -39,17 +40,26 @@ async fn heard(ears: &Ears) -> usize {
     heard.len()
 }
 
-/// Runs `sql` within 100 ms of a simulated wake-up, retrying if it was too slow. Returns how many wake-ups it sent.
+/// Runs `sql` 50 ms after a simulated wake-up. Returns how many wake-ups it sent.
+///
+/// The clock of the wake-up triggers stands still meanwhile, at the time of the newest job.
 async fn within_the_debounce(client: &Client, ears: &Ears, sequence: &str, sql: &str) -> usize {
-    wait_until("within the debounce", DEADLINE, async || {
-        run(client, &format!("select setval('{sequence}', {NOW_MS})")).await;
-        let set = number(client, &format!("select last_value from {sequence}")).await;
-        run(client, sql).await;
-        let took = number(client, &format!("select {NOW_MS}")).await - set;
-        let heard = heard(ears).await;
-        (took < 100).then_some(heard)
-    })
-    .await
+    let table = sequence.trim_end_matches("_woken");
+    let now = ask(client, &format!("select coalesce(max(created_at), now()) from {table}")).await.unwrap();
+    let pause = format!(
+        "create schema paused;
+         create function paused.clock_timestamp() returns timestamptz language sql as $$ select timestamptz '{now}' $$;
+         do $$ declare f regprocedure; begin
+           for f in select oid from pg_proc where prorettype = 'trigger'::regtype and prosrc like '%woken%' loop
+             execute format('alter function %s set search_path = paused, pg_catalog, pg_temp', f);
+           end loop;
+         end $$;
+         select setval('{sequence}', floor(extract(epoch from paused.clock_timestamp()) * 1000)::bigint - 50)"
+    );
+    run(client, &pause).await;
+    run(client, sql).await;
+    run(client, "drop schema paused cascade").await;
+    heard(ears).await
 }
 
 /// Runs `sql` once, in one message with a simulated wake-up. Returns how many wake-ups it sent.
@@ -348,29 +358,19 @@ async fn a_job_whose_wake_up_was_skipped_is_found_by_the_fallback() {
     let ears = ears(&bench.db).await;
     // The waiting job was inserted without a wake-up. A debounced job that skips its own has to wait with it.
     let [sequence, _, _, call] = QUEUES[0];
-    let left = "select count(*) from pgwake.jobs where status <> 'done'";
-    let found = "select coalesce(sum(found_fallback), 0) from pgwake.workers";
-    let settled = async || {
-        bench.until(0, "nothing is left", left).await;
-        wait_until("all is reported", DEADLINE, async || {
-            let jobs = bench.number("select count(*) from pgwake.jobs").await;
-            let told = "select coalesce(sum(found_fallback + found_notify), 0) from pgwake.workers";
-            (bench.number(told).await == jobs).then_some(())
-        })
-        .await;
-        bench.number(found).await
-    };
-    // The scan for an earlier wake-up may find the jobs first. If so, try again.
-    wait_until("both are found by the fallback, their wake-up skipped", DEADLINE, async || {
-        let before = settled().await;
-        bench.insert(1).await;
-        let heard = within_the_debounce(&bench.sql, &ears, sequence, call).await;
-        (heard == 0 && settled().await == before + 2).then_some(())
-    })
-    .await;
-    let jobs = bench.number("select count(*) from pgwake.jobs").await;
+    // A scan that follows up on the startup must not find the jobs first.
+    let by_fallback =
+        |e: &WorkerEvent| matches!(e, WorkerEvent::Drained { reason: ScanReason::Fallback, .. });
+    running.until("a fallback scan", by_fallback).await;
+    // Both jobs are in one transaction, so that the first one still waits when the second is added.
+    let both = format!(
+        "insert into pgwake.jobs (job_type, run_at) values ('t', paused.clock_timestamp()); {call}"
+    );
+    assert_eq!(within_the_debounce(&bench.sql, &ears, sequence, &both).await, 0);
+    bench.until_done(2).await;
+    bench.until_counter("found_fallback", 2).await;
     running.stop().await;
-    effects.assert_each_once(usize::try_from(jobs).unwrap());
+    effects.assert_each_once(2);
 }
 
 #[tokio::test]

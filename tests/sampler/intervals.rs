@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::patient;
-use crate::support::figures::report_time;
+use crate::support::figures::{report, report_time};
 use crate::support::proxy::far_away;
 use crate::support::queue::{conninfo, migrated, number, run};
 use crate::support::{self, DEADLINE, server, wait_until};
@@ -208,14 +208,15 @@ async fn one_slow_statement_isnt_blamed_on_an_open_transaction() {
     let mut profile = builtin("jobs").unwrap().unwrap();
     (profile.schema, profile.table) = ("public".into(), "stalls_once".into());
     let setup = Setup { profiles: vec![profile], ..patient(db.conninfo()) };
-    // A busy machine can stall a second statement, and two are evidence. If one were, no round would get through.
-    wait_until("three passes blame nobody", DEADLINE, async || {
-        let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
-        for _ in 0..3 {
-            let sample = sampler.sample().await.unwrap().remove(0);
-            (sample.evidence.old_snapshot.current() == Some(&None)).then_some(())?;
-        }
-        Some(())
-    })
-    .await;
+    // A busy machine can stall a second statement, and two are evidence. So the benchmark judges the count, and a unit
+    // test of `LowMark` checks the rule with given times.
+    let mut sampler = Sampler::connect(setup).await.unwrap();
+    let mut blaming = 0;
+    for _ in 0..3 {
+        let sample = sampler.sample().await.unwrap().remove(0);
+        assert_eq!(sample.counts.ready.value(), Some(&1));
+        let blamed = sample.evidence.old_snapshot.current().expect("the pass has looked for old snapshots");
+        blaming += u32::from(blamed.is_some());
+    }
+    report("passes that blame the transaction", f64::from(blaming));
 }

@@ -86,18 +86,23 @@ async fn scrapes_cause_no_extra_database_queries() {
     // Ask the server which sampler sessions exist, and when each began its last statement.
     let statements = "select count(*) || ': ' || string_agg(pid || ' ' || query_start, ', ' order by pid)
          from pg_stat_activity where datname = current_database() and application_name = 'pgwake/stats'";
-    // The exporter also looks for new queues every few seconds, so one round of scrapes may overlap with that.
-    crate::support::wait_until("scrapes without a statement", crate::support::DEADLINE, async || {
-        let before = ask(&client, statements).await.unwrap();
-        assert!(before.starts_with("2: "), "fast lane and slow lane: {before}");
+    let began = Instant::now();
+    let mut before = ask(&client, statements).await.unwrap();
+    assert!(before.starts_with("2: "), "fast lane and slow lane: {before}");
+    let mut with_statements = 0;
+    for _ in 0..40 {
         std::thread::scope(|scrapers| {
             for _ in 0..2 {
-                scrapers.spawn(|| (0..20).for_each(|_| assert!(exporter.page().contains("pgwake_up 1"))));
+                scrapers.spawn(|| assert!(exporter.page().contains("pgwake_up 1")));
             }
         });
-        (ask(&client, statements).await.unwrap() == before).then_some(())
-    })
-    .await;
+        let after = ask(&client, statements).await.unwrap();
+        with_statements += u64::from(after != before);
+        before = after;
+    }
+    // The exporter looks for new queues at most every 5 s, with a few statements. A slow machine only raises the limit.
+    let most = 3 * (1 + began.elapsed().as_secs() / 5);
+    assert!(with_statements <= most, "statements ran during {with_statements} of 40 rounds of scrapes");
     assert_eq!(value(&exporter.page(), "pgwake_samples_total"), Some(1.0));
 }
 

@@ -55,13 +55,8 @@ pub struct Report {
     pub json: Value,
 }
 
-/// Runs `pgwake doctor --json`, with `more` as extra arguments. Runs it again if it found the machine busy.
+/// Runs `pgwake doctor --json`, with `more` as extra arguments.
 pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
-    let mut reports = (0..5).map(|_| doctor_once(conninfo, more));
-    reports.find(|report| !report.found_a_busy_machine()).unwrap_or_else(|| doctor_once(conninfo, more))
-}
-
-pub fn doctor_once(conninfo: &str, more: &[&str]) -> Report {
     let ran = program::run(&[&["doctor", "--json", conninfo], more].concat(), &[], "");
     let json = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {}{}", ran.out, ran.err));
     Report { code: ran.code, json }
@@ -74,20 +69,14 @@ impl Report {
         self.findings().iter().any(|f| f["check"] == check && f["found"].to_string().contains(TIMED_OUT))
     }
 
-    fn found_a_busy_machine(&self) -> bool {
-        self.troubles().iter().any(|finding| {
-            let found = finding["found"].to_string();
-            found.contains("every claim and every finished job waits") || found.contains(TIMED_OUT)
-        })
-    }
-
     pub fn findings(&self) -> &[Value] {
         self.json["findings"].as_array().unwrap()
     }
 
-    /// The findings that don't pass.
+    /// The findings that don't pass, except for a slow round trip: on a local socket, that only means a busy machine.
     pub fn troubles(&self) -> Vec<&Value> {
-        self.findings().iter().filter(|f| f["standing"] != "pass").collect()
+        let is_slow_trip = |f: &Value| f["check"] == "round trip" && f["standing"] == "warn";
+        self.findings().iter().filter(|f| f["standing"] != "pass" && !is_slow_trip(f)).collect()
     }
 
     /// The finding of `check` that doesn't pass and mentions `part`. Panics if there is none.

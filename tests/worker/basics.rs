@@ -153,45 +153,38 @@ async fn a_storm_of_wakeups_makes_a_bounded_number_of_claims() {
 
 #[tokio::test]
 async fn eager_mode_scans_at_once_and_debounces_the_following_wakeups() {
-    // A debounced scan waits for at least half of this.
-    let debounce = Duration::from_secs(4);
+    // A debounced scan would come long after the test's deadline.
+    let debounce = Duration::from_secs(3600);
+    let bench = Bench::new().await;
+    let s = config::WorkerSettings { eager: true, debounce, ..settings() };
+    let worker = bench.start(s, Effects::default().handler()).await;
+    bench.enqueue(1).await;
+    bench.until_counter("found_notify", 1).await;
+    let waited: f64 = bench.text("select wake_p99_ms from pgwake.workers").await.parse().unwrap();
+    report("eager scan after a wake-up", waited);
     let drains = |e: &WorkerEvent| matches!(e, WorkerEvent::Drained { reason: ScanReason::Notify, .. });
-    // A stall spoils a trial, and the next one starts over.
-    wait_until("one scan at once, and one for the next three jobs", DEADLINE, async || {
-        let bench = Bench::new().await;
-        let s = config::WorkerSettings { eager: true, debounce, ..settings() };
-        let worker = bench.start(s, Effects::default().handler()).await;
+    worker.until("the first drain", drains).await;
+    for _ in 0..3 {
         bench.enqueue(1).await;
-        bench.until_counter("found_notify", 1).await;
-        let waited: f64 = bench.text("select wake_p99_ms from pgwake.workers").await.parse().unwrap();
-        report("eager scan after a wake-up", waited);
-        worker.until("the first drain", drains).await;
-        for _ in 0..3 {
-            bench.enqueue(1).await;
-        }
-        bench.until_done(4).await;
-        worker.until("the second drain", |_| worker.count(drains) >= 2).await;
-        let scans = worker.count(drains);
-        worker.stop().await;
-        (waited < debounce.as_secs_f64() * 1000.0 / 2.0 && scans == 2).then_some(())
-    })
-    .await;
+    }
+    bench.until_counter("wakeups", 4).await;
+    // The three jobs still wait for their scan, so the scan after a reconnect finds them all.
+    bench.terminate(bench.listener().await).await;
+    bench.until_counter("found_reconnect", 3).await;
+    bench.until_done(4).await;
+    assert_eq!(worker.count(drains), 1);
+    worker.stop().await;
 }
 
 #[tokio::test]
 async fn a_scheduled_job_is_found_by_a_timer_when_it_becomes_due() {
-    // After a stall, the scan for the wake-up may find the job due already. If so, start over.
-    let (bench, _worker) = wait_until("a scan before the job is due", DEADLINE, async || {
-        let bench = Bench::new().await;
-        let worker = bench.start(settings(), Effects::default().handler()).await;
-        bench.run("select pgwake.enqueue('t', '{}', now() + interval '3 s')").await;
-        let scanned =
-            |e: &WorkerEvent| matches!(e, WorkerEvent::Drained { reason: ScanReason::Notify, .. });
-        worker.until("the scan for the wake-up", scanned).await;
-        let scheduled = bench.number("select count(*) from pgwake.jobs where run_at > now()").await;
-        (scheduled == 1).then_some((bench, worker))
-    })
-    .await;
+    let bench = Bench::new().await;
+    let worker = bench.start(settings(), Effects::default().handler()).await;
+    // The delay is the deadline for the scan that follows the wake-up and sets the timer.
+    bench.run("select pgwake.enqueue('t', '{}', now() + interval '15 s')").await;
+    let scanned = |e: &WorkerEvent| matches!(e, WorkerEvent::Drained { reason: ScanReason::Notify, .. });
+    let scan = worker.until("the scan for the wake-up", scanned).await;
+    assert!(matches!(scan, WorkerEvent::Drained { jobs: 0, .. }), "{scan:?}");
     // The fallback scan comes after the deadline of this wait.
     bench.until_done(1).await;
     let late = bench

@@ -1,7 +1,7 @@
 //! The individual steps of workers, which they report only while someone is watching.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::support::figures::report;
 use crate::support::{DEADLINE, wait_until};
@@ -34,8 +34,12 @@ impl Watcher {
     fn steps(&self, worker: &str) -> Vec<(i64, Step)> {
         let seen = self.seen.lock().unwrap();
         let mine = seen.iter().filter(|m| m.queue == "jobs" && m.who == Who::Worker(worker.to_owned()));
-        let all: Vec<_> = mine.flat_map(|m| m.moments.clone()).collect();
-        assert!(all.is_sorted_by_key(|m| m.at), "{all:?}");
+        let mut all = Vec::new();
+        for report in mine {
+            // The server's clock is read again for each report, so only times within one report are comparable.
+            assert!(report.moments.is_sorted_by_key(|m| m.at), "{report:?}");
+            all.extend(report.moments.clone());
+        }
         all.iter().map(|m| ((m.at - all[0].at).num_milliseconds(), m.step.clone())).collect()
     }
 
@@ -48,7 +52,6 @@ impl Watcher {
 #[tokio::test]
 async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     let bench = Bench::new().await;
-    // The server's clock is read again for each report, so the difference of two steps isn't exact.
     let debounce = Duration::from_millis(150);
     let settings = config::WorkerSettings { debounce, ..settings() };
     let effects = Effects::default();
@@ -59,7 +62,6 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     );
     two.until("its first scan", |e| matches!(e, pgwake::model::WorkerEvent::Drained { .. })).await;
     let watcher = Watcher::start(&bench);
-    let began = Instant::now();
     bench.enqueue(1).await;
     // One worker gets the job. The other one scans too and finds nothing.
     let of_both = async |what: &str, which: &dyn Fn(&Step) -> bool| {
@@ -74,7 +76,6 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     let steps = watcher.steps(got);
     let heard = steps.iter().position(|(_, s)| *s == Step::Heard(1)).expect("it has heard the wake-up");
     let [heard, looked, claimed, finished] = &steps[heard..] else { panic!("{steps:?}") };
-    assert!(looked.0 - heard.0 >= 100, "it lets others join: {steps:?}");
     report("scan after the wake-up", (looked.0 - heard.0) as f64);
     assert_eq!(looked.1, Step::Looked(ScanReason::Notify));
     let Step::Claimed { jobs: 1, id, job_type, waited_ms, reason: ScanReason::Notify, .. } = &claimed.1
@@ -83,8 +84,10 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     };
     assert_eq!((id.as_str(), job_type.as_str()), ("1", "t"));
     let waited = waited_ms.unwrap();
-    let most = began.elapsed().as_secs_f64() * 1000.0;
-    assert!((100.0..=most).contains(&waited), "since the commit: {waited} of {most} ms");
+    // The claim comes after the shortest debounce and before the job's end. All these times are the server's.
+    let ended = "select ceil(1000 * extract(epoch from finished_at - run_at)) from pgwake.jobs";
+    let ended = bench.number(ended).await as f64;
+    assert!((100.0..=ended).contains(&waited), "claimed after {waited} ms, done after {ended} ms");
     report("claim after the commit", waited);
     let done = Step::Finished { jobs: 1, id: Some("1".to_owned()), how: "done".to_owned(), left: 0 };
     assert_eq!(finished.1, done);
