@@ -26,6 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
+      - run: tests/peers/run --million procrastinate pgqueuer graphile-worker pg-boss
       - run: tests/peers/run --newest
 
   time-limits:
