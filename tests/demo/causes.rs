@@ -207,6 +207,8 @@ async fn no_worker_has_ever_run() {
     let forget = "delete from pgwake.workers; update pgwake.jobs set status = 'ready', locked_by = null,
                   locked_until = null, lease_token = null where status = 'running'";
     client.batch_execute(forget).await.unwrap();
+    // Jobs that have just ended would show a command that workers exist.
+    sql(&client, "delete from pgwake.jobs where status <> 'ready' or attempts > 0").await;
     // Producers keep adding jobs. A dashboard that starts later must see the problem in its first sample.
     until_jobs_wait(&client).await;
     queue = Watched::start(&queue.conninfo).await;
@@ -504,12 +506,15 @@ async fn nobody_claims_one_type_of_job() {
         until_empty: false,
     };
     let (_stop, ear) = Stop::new();
-    demo.inject(Fault::KillWorkers).await.unwrap();
+    let client = queue.client().await;
+    kill_workers(&demo, &client).await;
+    // Jobs that a dead worker holds would be a second finding until their leases expire.
+    sql(&client, "delete from pgwake.jobs where status = 'running'").await;
     tokio::spawn(worker::run(setup, OnlyTypes(types), None, Arc::new(|_| {}), ear));
     queue.wait_for("healthy").await;
     let forgotten =
         "insert into pgwake.jobs (job_type, run_at) values ('pdf', now() - interval '22 hours')";
-    sql(&queue.client().await, forgotten).await;
+    sql(&client, forgotten).await;
     queue.names("type-waits", CRITICAL).await;
 }
 

@@ -100,7 +100,7 @@ async fn scrapes_cause_no_extra_database_queries() {
         with_statements += u64::from(after != before);
         before = after;
     }
-    // The exporter looks for new queues at most every 5 s, with a few statements. A slow machine only raises the limit.
+    // The exporter looks for new queues every 5 s, with a few statements. A slow machine only raises the limit.
     let most = 3 * (1 + began.elapsed().as_secs() / 5);
     assert!(with_statements <= most, "statements ran during {with_statements} of 40 rounds of scrapes");
     assert_eq!(value(&exporter.page(), "pgwake_samples_total"), Some(1.0));
