@@ -74,7 +74,6 @@ def observe(stage: Stage, run: Run) -> None:
     else:
         stage.wait(GLANCE)
     stage.ensure_producer_lives()
-    stage.watcher.ensure_alive()
 
 
 def wait_for_latecomer(stage: Stage, run: Run) -> None:

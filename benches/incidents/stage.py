@@ -173,17 +173,15 @@ class Stage:
         self.watcher = Watcher(self.processes, self.library, role or self.variant.role, self.count_workers)
         if self.recording:
             self.watcher.record(self.recording)
+        self.every(1, self.watcher.notice_exits)
         self.wait_for_statement(View.WATCHER)
         self.every(SCRAPE_INTERVAL, self.watcher.scrape)
         self.wait(seconds)
 
     def wait_for_statement(self, view: View) -> None:
-        def has_printed() -> bool:
-            assert self.watcher
-            self.watcher.ensure_alive()
-            return bool(self.watcher.timelines[view])
-
-        self.wait_until(f"the {view} prints", has_printed)
+        assert self.watcher
+        timeline = self.watcher.timelines[view]
+        self.wait_until(f"the {view} prints", lambda: bool(timeline))
 
     def warm_up(self, worker: Worker = ORDINARY_WORKER, traffic: Sequence[Job] = USUAL_JOBS) -> Process:
         """Shows pgwake how this queue normally behaves."""

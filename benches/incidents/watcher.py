@@ -29,14 +29,14 @@ class Watcher:
         self.timelines: dict[View, list[Statement]] = {view: [] for view in View}
         self.port = free_port()
         command = ["pgwake", "metrics", f"--address=127.0.0.1:{self.port}", *self.options]
-        #: The programs that must live until the run ends.
-        self.programs = [processes.start("metrics", command, role)]
+        processes.start("metrics", command, role)
+        self.statuses: dict[View, Process] = {}
         self.start_status(View.WATCHER)
 
     def start_status(self, view: View) -> None:
         command = ["pgwake", "status", "--json", "--watch", *self.options]
         status = self.processes.start("status", command, self.role, stdout=subprocess.PIPE)
-        self.programs.append(status)
+        self.statuses[view] = status
         threading.Thread(target=self.read_status, args=(status, view), daemon=True).start()
 
     def read_status(self, status: Process, view: View) -> None:
@@ -49,10 +49,14 @@ class Watcher:
                     each = [from_status(queue, time.monotonic(), self.count_workers()) for queue in queues]
                     self.timelines[view].append(worst(each))
 
-    def ensure_alive(self) -> None:
-        for program in self.programs:
-            if not program.is_alive:
-                raise program.failure("has ended")
+    def notice_exits(self) -> None:
+        """A `status` that has ended is pgwake's fault and not the stage's. From then on it knows nothing."""
+        for view, status in list(self.statuses.items()):
+            if not status.is_alive:
+                text = str(status.failure("has ended"))
+                self.timelines[view].append(
+                    Statement(time.monotonic(), "unknown", (), text, self.count_workers())
+                )
 
     def check(self) -> None:
         process = self.processes.finish("check", ["pgwake", "check", *self.options], self.role)
