@@ -5,6 +5,9 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
+#: With twice as many, workers in Ruby and PHP fall behind for lack of a processor.
+JOBS_PER_CORE = 5
+
 
 @dataclass(frozen=True)
 class Options:
@@ -22,6 +25,7 @@ def parse_options() -> Options:
     parser = argparse.ArgumentParser(
         prog="run.sh", description="Scores what pgwake says about healthy and broken queues."
     )
+    jobs = JOBS_PER_CORE * (os.cpu_count() or 1)
     add = parser.add_argument
     add("--pgwake", type=Path, metavar="FILE", help="score this binary, instead of building one")
     add(
@@ -31,7 +35,13 @@ def parse_options() -> Options:
         metavar="WHAT",
         help="a scenario, a library, SCENARIO/LIBRARY, 'healthy', 'faults' or 'common'; may contain *; repeatable",
     )
-    add("--jobs", type=int, default=20, metavar="N", help="runs side by side, beside the healthy day [20]")
+    add(
+        "--jobs",
+        type=int,
+        default=jobs,
+        metavar="N",
+        help=f"runs side by side, beside the healthy day [{jobs}]",
+    )
     add("--day", type=float, default=60, metavar="MINUTES", help="how long the healthy day lasts [60]")
     add("--markdown", metavar="FILE", help="write the table for a results page; - is standard output")
     add("--record", type=Path, metavar="DIR", help="keep each run's timeline and logs here")
