@@ -63,7 +63,8 @@ def job_kills_its_worker(stage: Stage) -> None:
 
 
 def hanging_truth(library: Library) -> Truth:
-    return Truth(names_of_a_hang(library), (), 10, RUNS_10S, needs_past=True)
+    symptoms = ("nothing-finishes", *STANDSTILL) if library.waits_for_batch else ()
+    return Truth(names_of_a_hang(library), symptoms, 10, RUNS_10S, needs_past=True)
 
 
 @fault(hanging_truth, LIBRARIES)

@@ -26,6 +26,8 @@ class Library:
     keeps_past: bool = True
     #: Whether a worker holds its job by a row lock alone.
     locks_rows: bool = False
+    #: Whether a worker claims no job until all jobs of its last claim have ended.
+    waits_for_batch: bool = False
     #: Whether its workers get wake-ups, so that a new job doesn't wait for the next poll.
     listens: bool = False
     #: What pgwake needs to find the queue.
