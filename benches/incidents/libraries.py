@@ -133,7 +133,7 @@ PGWAKE = Pgwake(
     poll=30,
     listens=True,
     dead_after=15,
-    rescue_after=60,
+    rescue_after=120,
     options=("--queue", "jobs"),
     due="run_at",
     waiting="status = 'ready'",
