@@ -5,8 +5,8 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-#: With twice as many, workers in Ruby and PHP fall behind for lack of a processor.
-JOBS_PER_CORE = 5
+#: With seven, some workers fall behind for lack of a processor.
+JOBS_PER_CORE = 4
 
 
 @dataclass(frozen=True)

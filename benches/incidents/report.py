@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from statistics import median
 
-from day_report import DAY_VIEWS, day_rows, tally
+from day_report import day_rows
 from judge import GOAL, Grade, Run
 from scenario import Scenario
 from statements import View
@@ -31,6 +31,8 @@ class Goal:
     text: str
     result: str
     is_met: bool
+    #: How many runs it rests on. Without any, it is neither met nor missed.
+    runs: int
 
 
 def describe_grades(run: Run) -> str:
@@ -78,17 +80,21 @@ def grade_rows(heading: str, runs: Sequence[Run]) -> list[list[str]]:
 
 def none_of(text: str, runs: Sequence[Run], is_flawed: Callable[[Run], bool]) -> Goal:
     count = sum(map(is_flawed, runs))
-    return Goal(text, f"{count} of {len(runs)} runs", count == 0)
+    return Goal(text, f"{count} of {len(runs)} runs", count == 0, len(runs))
 
 
 def share_of(text: str, runs: Sequence[Run], is_good: Callable[[Run], bool], share: float) -> Goal:
     count = sum(map(is_good, runs))
     percent = f" ({count / len(runs):.0%})" if runs else ""
-    return Goal(text, f"{count} of {len(runs)} runs{percent}", count >= share * len(runs))
+    return Goal(text, f"{count} of {len(runs)} runs{percent}", count >= share * len(runs), len(runs))
 
 
 def has_false_green(run: Run) -> bool:
     return any(run.grade(view) is Grade.FALSE_GREEN for view in View)
+
+
+def is_vague(run: Run) -> bool:
+    return any(run.grade(view) is Grade.VAGUE for view in View)
 
 
 def has_untrue_finding(run: Run) -> bool:
@@ -109,15 +115,13 @@ class Scorecard:
         faults = [run for run in self.faults if not run.error]
         with_ledger = [run for run in self.runs if run.scenario.library.has_ledger and not run.error]
         checked = [run for run in faults if run.scenario.leaves_trace_for(View.CHECK)]
-        day_alarms = sum(tally(run, view).alarms for run in self.days for view in DAY_VIEWS)
-        return [
+        goals = [
             none_of("no false green", faults, has_false_green),
             none_of("no untrue finding in a fault", faults, has_untrue_finding),
             none_of("no untrue figure", with_ledger, lambda run: bool(run.untrue_figures)),
             none_of("no false alarm", healthy, has_untrue_finding),
-            Goal(
-                "no false alarm in the healthy day", f"{day_alarms} in {len(self.days)} runs", not day_alarms
-            ),
+            none_of('no lasting "unknown" in a healthy workload', healthy, is_vague),
+            none_of("no false alarm in the healthy day", self.days, has_untrue_finding),
             share_of(
                 f"the watcher names {NAMED_SHARE:.0%} of the faults within {GOAL} s",
                 faults,
@@ -132,6 +136,7 @@ class Scorecard:
             ),
             none_of("no broken run", self.runs, lambda run: bool(run.error)),
         ]
+        return [goal for goal in goals if goal.runs]
 
     @property
     def meets_goals(self) -> bool:
