@@ -199,6 +199,8 @@ def describe_view(run: Run, view: View, zero: float) -> list[str]:
         last = stretch[-1]
         span = f"{stretch[0].at - zero:4.0f} to {last.at - zero:3.0f} s"
         grade = run.grade_statement(view, last)
+        if run.scenario.is_day and grade is Grade.RIGHT:
+            continue
         lines.append(f"  {view:9} {span}  {grade:11}  {' '.join(last.names)} ({last.level}): {last.text}")
     return lines
 
