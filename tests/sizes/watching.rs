@@ -98,7 +98,10 @@ async fn pages_read_by(sampler: Sampler, table: &Table) -> i64 {
         (number(&table.client, others).await == 0).then_some(())
     })
     .await;
-    number(&table.client, "select pg_stat_get_blocks_fetched('delayed_jobs'::regclass)").await
+    // This session reports its own reads, such as those of ANALYZE, a second or more later. The second term has those.
+    let fetched = "select pg_stat_get_blocks_fetched('delayed_jobs'::regclass)
+                   + pg_stat_get_xact_blocks_fetched('delayed_jobs'::regclass)";
+    number(&table.client, fetched).await
 }
 
 #[tokio::test]
