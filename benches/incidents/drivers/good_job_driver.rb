@@ -8,10 +8,6 @@ require "good_job"
 
 Kit.boot_rails(:good_job)
 
-class Task < ActiveJob::Base
-  def perform(job) = Kit.run_job(job)
-end
-
 module Driver
   module_function
 
@@ -22,7 +18,7 @@ module Driver
 
   def produce
     GoodJob::Job.new # loads the model before the first job
-    Kit.add_jobs { |job| Task.set(queue: job["kind"]).perform_later(job) }
+    Kit.add_active_jobs
   end
 
   # Each queue gets its own pool of threads.

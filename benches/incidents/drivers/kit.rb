@@ -66,6 +66,12 @@ module Kit
     application.initialize!
     I18n.eager_load!
     ActiveRecord::Migration.verbose = false
+    Object.const_set(:Task, Class.new(ActiveJob::Base) { def perform(job) = Kit.run_job(job) })
+  end
+
+  # Like `add_jobs`, through Active Job. It needs `boot_rails`.
+  def add_active_jobs
+    add_jobs { |job| Task.set(queue: job["kind"]).perform_later(job) }
   end
 
   # The path of a file in the `lib` folder of a library that is loaded.

@@ -8,10 +8,6 @@ require "solid_queue"
 
 Kit.boot_rails(:solid_queue)
 
-class Task < ActiveJob::Base
-  def perform(job) = Kit.run_job(job)
-end
-
 module Driver
   module_function
 
@@ -21,7 +17,7 @@ module Driver
 
   def produce
     [SolidQueue::Job, SolidQueue::ReadyExecution].each(&:new) # loads the models before the first job
-    Kit.add_jobs { |job| Task.set(queue: job["kind"]).perform_later(job) }
+    Kit.add_active_jobs
   end
 
   # The supervisor forks a dispatcher, and a worker for each queue.
