@@ -4,8 +4,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::facts::Facts;
-use super::finding::{Finding, STALE, Verdict};
-use super::findings::{FINDINGS, find};
+use super::finding::{Finding, Verdict};
+use super::findings::{FINDINGS, find, numbers_stale};
 use crate::model::Trouble;
 
 /// Phase of an alert. Times are sample timestamps, from the server's clock.
@@ -132,7 +132,7 @@ impl QueueAlerts {
 
     /// Fires the `numbers-stale` alert, once, when samples stop arriving. All other alerts need a new sample.
     pub fn miss(&mut self, facts: Facts<'_>) -> Option<Change> {
-        let (place, alert) = find(STALE)?;
+        let (place, alert) = find(numbers_stale::FINDING.name)?;
         self.states.resize(FINDINGS.len(), State::default());
         let judged = alert.judge(facts);
         let at = facts.sample.taken_at + TimeDelta::milliseconds((facts.age_s * 1e3) as i64);

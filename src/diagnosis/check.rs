@@ -5,8 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
-use super::finding::{Finding, Judged, Level, Verdict};
-use super::findings::nothing_starts::SHORT_LOOK;
+use super::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use super::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use super::range::Range;
 use super::tracker::Tracker;
@@ -20,17 +19,10 @@ pub struct Ranges {
     pub critical: Vec<(String, Range)>,
 }
 
-/// Earlier names of figures. Monitoring systems may still use them.
-const RENAMED: [(&str, &str); 3] = [
-    ("oldest_ready", "oldest_ready_job_age"),
-    ("claim_success", "claim_success_rate"),
-    ("recovery_p95", "reconnect_recovery_seconds"),
-];
-
 /// Parses `NAME=RANGE`. Errors are one line. For an unknown name, the error lists the valid names.
 pub fn parse_range(text: &str) -> Result<(String, Range), String> {
     let (name, range) = text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=RANGE"))?;
-    let name = RENAMED.iter().find(|(old, _)| *old == name).map_or(name, |(_, new)| new);
+    let name = FIGURES.iter().find(|f| f.old_name == Some(name)).map_or(name, |f| f.name);
     if Figure::find(name).is_none() {
         let names: Vec<&str> = FIGURES.iter().map(|f| f.name).collect();
         return Err(format!("no figure is called {name:?}; there are {}", names.join(", ")));
@@ -38,15 +30,6 @@ pub fn parse_range(text: &str) -> Result<(String, Range), String> {
     Ok((name.to_owned(), Range::parse(range)?))
 }
 
-/// Findings and figures that need only the list of other sessions. Hosted servers may keep it from ordinary roles.
-const ABOUT_SESSIONS: [&str; 6] = [
-    "connection-limit",
-    "connections-full",
-    "connections",
-    "notify-lock",
-    "listener-transaction",
-    "listener-not-reading",
-];
 const SESSIONS: &str = "other roles' sessions";
 const REPORTS: &str = "workers' reports";
 
@@ -119,7 +102,7 @@ pub(super) fn find_problems(
         for figure in FIGURES.iter().chain([&UNATTENDED]) {
             let known = problems.all.len();
             data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
-            if (at > 0 || !with_server) && figure.is_server_wide() {
+            if (at > 0 || !with_server) && figure.is_server_wide {
                 problems.all.truncate(known);
             }
         }
@@ -143,10 +126,25 @@ fn check_blind_spots(sample: &Sample, tracker: &Tracker, problems: &mut Problems
     }
 }
 
-/// Whether a finding or figure is unknown only because this role may not see other sessions.
-fn lacks_sessions(sample: &Sample, name: &str, why: &str) -> bool {
-    let asks_for_grant = sample.evidence.hidden.current().is_some_and(|h| why.ends_with(&h.grant()));
-    asks_for_grant || ABOUT_SESSIONS.contains(&name) && why == Trouble::NoPrivilege.to_string()
+/// Whether a finding is unknown only because this role may not see other sessions.
+fn lacks_sessions(finding: &Finding, judged: &Judged) -> bool {
+    match judged.gap {
+        Some(Gap::HiddenSessions) => true,
+        Some(Gap::NoPrivilege) => finding.needs == Needs::Sessions,
+        Some(Gap::ShortLook) | None => false,
+    }
+}
+
+/// Whether the ranges of a figure decide in place of this finding.
+fn is_replaced(finding: &Finding, sample: &Sample, ranges: &Ranges) -> bool {
+    match finding.gauge {
+        Gauge::Compares(_) => true,
+        Gauge::YieldsTo(figure) => {
+            ranges.warning.iter().chain(&ranges.critical).any(|(name, _)| name == figure)
+                && Figure::find(figure).is_some_and(|figure| (figure.read)(sample).is_current())
+        }
+        Gauge::Explains(_) | Gauge::None => false,
+    }
 }
 
 fn is_about_reports(trouble: &Trouble) -> bool {
@@ -165,23 +163,19 @@ fn check_findings(
     if sample.workers.trouble().is_some_and(is_about_reports) {
         problems.unseen.insert(REPORTS);
     }
-    let is_new = |f: &&Finding| f.figure.is_none() && is_wanted(f);
-    let has_own_limit =
-        ranges.warning.iter().chain(&ranges.critical).any(|(name, _)| name == UNATTENDED.name)
-            && (UNATTENDED.read)(sample).is_current();
-    for finding in FINDINGS.iter().filter(is_new).filter(|f| f.name != "no-worker" || !has_own_limit) {
+    for finding in FINDINGS.iter().filter(|f| is_wanted(f) && !is_replaced(f, sample, ranges)) {
         let judged = finding.judge(facts);
         match &judged.verdict {
             Verdict::Bad => {
                 problems.all.push((finding.level, describe_problem(sample, finding, &judged)));
             }
-            Verdict::Unknown(why) if lacks_sessions(sample, finding.name, why) => {
+            Verdict::Unknown(_) if lacks_sessions(finding, &judged) => {
                 problems.unseen.insert(SESSIONS);
             }
             Verdict::Unknown(why) => {
                 problems.add_unknown(format!("{}: can't check {:?}:", sample.queue, finding.title), why);
             }
-            Verdict::NotApplicable(why) if why == SHORT_LOOK => {
+            Verdict::NotApplicable(_) if judged.gap == Some(Gap::ShortLook) => {
                 problems.unseen.insert("whether jobs get done in so short a look");
             }
             Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) | Verdict::Skipped(_) => {}
@@ -250,7 +244,7 @@ fn check_figure(
         {
             problems.add_unknown(name.clone(), &why.to_string());
         }
-        (None, Some(why)) if !has_own_range && lacks_sessions(sample, figure.name, &why.to_string()) => {
+        (None, Some(Trouble::NoPrivilege)) if !has_own_range && figure.needs_sessions => {
             problems.unseen.insert(SESSIONS);
         }
         (None, Some(why)) if !why.is_unasked() && (warning, critical) != (None, None) => {
@@ -258,8 +252,7 @@ fn check_figure(
         }
         _ => {}
     }
-    let old = RENAMED.iter().filter(|(_, new)| *new == figure.name);
-    let labels = std::iter::once(name).chain(old.map(|(old, _)| format!("{} {old}", sample.queue)));
+    let labels = std::iter::once(name).chain(figure.old_name.map(|old| format!("{} {old}", sample.queue)));
     let value = shown.current().copied().flatten();
     labels.map(|label| datum(&label, figure, value, warning, critical)).collect::<Vec<_>>().join(" ")
 }

@@ -6,14 +6,14 @@ use crate::model::{ConnectionLimit, LimitOf};
 use crate::text::count;
 
 /// The limits that are reached, the server's first. Fails with the verdict if they're unknown.
-pub(super) fn reached_limits(facts: Facts<'_>) -> Result<&[ConnectionLimit], Judged> {
+pub(super) fn reached_limits(facts: Facts<'_>) -> Result<&[ConnectionLimit], Box<Judged>> {
     let (limits, connections) = (&facts.sample.clients.limits, &facts.sample.connections);
     match limits.current() {
         Some(reached) => Ok(reached),
-        None if !limits.is_unread() => Err(Judged::unread(limits)),
+        None if !limits.is_unread() => Err(Box::new(Judged::unread(limits))),
         // The sampler had no reason to ask.
         None if connections.is_current() => Ok(&[]),
-        None => Err(Judged::unread(connections)),
+        None => Err(Box::new(Judged::unread(connections))),
     }
 }
 

@@ -14,6 +14,12 @@ pub struct Figure {
     pub read: fn(&Sample) -> Reading<Option<f64>>,
     /// Default warning and critical ranges.
     pub limits: fn(&Thresholds) -> (Option<Range>, Option<Range>),
+    /// An earlier name. Monitoring systems may still use it.
+    pub(super) old_name: Option<&'static str>,
+    /// Whether the figure is the same for all queues, so that a problem with it is reported only once.
+    pub(super) is_server_wide: bool,
+    /// Whether it needs only the list of other sessions, which hosted servers may keep from ordinary roles.
+    pub(super) needs_sessions: bool,
 }
 
 text_enum! {
@@ -33,14 +39,25 @@ impl Figure {
         FIGURES.iter().chain([&UNATTENDED]).find(|f| f.name == name)
     }
 
-    /// Whether the figure is the same for all queues, so that a problem with it is reported only once.
-    pub(super) fn is_server_wide(&self) -> bool {
-        matches!(self.name, "queue_usage" | "notify_waiters" | "connections" | "longest_transaction")
+    const fn of_server(self) -> Self {
+        Self { is_server_wide: true, ..self }
+    }
+
+    const fn needing_sessions(self) -> Self {
+        Self { needs_sessions: true, ..self }
+    }
+
+    const fn formerly(self, name: &'static str) -> Self {
+        Self { old_name: Some(name), ..self }
     }
 }
 
-/// The name of the figure for the age of the oldest ready job.
-pub(super) const OLDEST: &str = "oldest_ready_job_age";
+// Names of the figures that findings and the screen refer to.
+pub(crate) const OLDEST: &str = "oldest_ready_job_age";
+pub(crate) const QUEUE_USAGE: &str = "queue_usage";
+pub(crate) const CLAIM_SUCCESS: &str = "claim_success_rate";
+pub(crate) const CLAIM_P99: &str = "claim_p99";
+pub(crate) const RECOVERY: &str = "reconnect_recovery_seconds";
 
 type Limits = (Option<Range>, Option<Range>);
 
@@ -58,8 +75,17 @@ fn tenfold(limit: f64) -> Limits {
 }
 
 macro_rules! figure {
-    ($name:literal, $title:literal, $unit:ident, $read:expr, $limits:expr) => {
-        Figure { name: $name, title: $title, unit: Unit::$unit, read: $read, limits: $limits }
+    ($name:expr, $title:literal, $unit:ident, $read:expr, $limits:expr) => {
+        Figure {
+            name: $name,
+            title: $title,
+            unit: Unit::$unit,
+            read: $read,
+            limits: $limits,
+            old_name: None,
+            is_server_wide: false,
+            needs_sessions: false,
+        }
     };
 }
 
@@ -67,19 +93,26 @@ macro_rules! figure {
 #[rustfmt::skip]
 pub const FIGURES: &[Figure] = &[
     figure!("ready", "ready", Count, |s| count(&s.counts.ready), no_limits),
-    figure!("oldest_ready_job_age", "oldest ready", Seconds, |s| s.vitals.oldest_ready.clone(), |t| tenfold(t.oldest_ready_s)),
+    figure!(OLDEST, "oldest ready", Seconds, |s| s.vitals.oldest_ready.clone(), |t| tenfold(t.oldest_ready_s))
+        .formerly("oldest_ready"),
     figure!("workers", "workers alive", Count, |s| s.workers_alive().map(|alive| Some(*alive as f64)), no_limits),
     figure!("running", "running", Count, |s| count(&s.counts.running), no_limits),
     figure!("expired", "expired leases", Count, |s| count(&s.counts.expired), no_limits),
     figure!("failed", "failed", Count, |s| count(&s.counts.failed), no_limits),
-    figure!("queue_usage", "NOTIFY queue", Percent, |s| s.vitals.queue_usage.map(|share| Some(share * 100.0)),
-        |t| (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0)))),
-    figure!("claim_success_rate", "claim success", Percent, |s| s.vitals.claim_success.map(|share| share.map(|share| share * 100.0)), no_limits),
-    figure!("claim_p99", "claim p99", Milliseconds, |s| s.vitals.claim_p99_ms.clone(), |t| (Some(Range::up_to(t.claim_p99_ms)), None)),
-    figure!("reconnect_recovery_seconds", "recovery p95", Seconds, |s| s.vitals.recovery_p95.clone(), |t| tenfold(t.recovery_p95_s)),
-    figure!("notify_waiters", "waiting commits", Count, |s| s.notify_lock.map(|l| Some(l.waiters as f64)), no_limits),
-    figure!("longest_transaction", "longest transaction", Seconds, |s| s.evidence.longest_transaction.clone(), no_limits),
-    figure!("connections", "connections", Percent, |s| s.connections.map(|(used, most)| (*most > 0).then(|| *used as f64 * 100.0 / *most as f64)), |_| (Some(Range::up_to(90.0)), None)),
+    figure!(QUEUE_USAGE, "NOTIFY queue", Percent, |s| s.vitals.queue_usage.map(|share| Some(share * 100.0)),
+        |t| (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0))))
+        .of_server(),
+    figure!(CLAIM_SUCCESS, "claim success", Percent, |s| s.vitals.claim_success.map(|share| share.map(|share| share * 100.0)), no_limits)
+        .formerly("claim_success"),
+    figure!(CLAIM_P99, "claim p99", Milliseconds, |s| s.vitals.claim_p99_ms.clone(), |t| (Some(Range::up_to(t.claim_p99_ms)), None)),
+    figure!(RECOVERY, "recovery p95", Seconds, |s| s.vitals.recovery_p95.clone(), |t| tenfold(t.recovery_p95_s))
+        .formerly("recovery_p95"),
+    figure!("notify_waiters", "waiting commits", Count, |s| s.notify_lock.map(|l| Some(l.waiters as f64)), no_limits)
+        .of_server(),
+    figure!("longest_transaction", "longest transaction", Seconds, |s| s.evidence.longest_transaction.clone(), no_limits)
+        .of_server(),
+    figure!("connections", "connections", Percent, |s| s.connections.map(|(used, most)| (*most > 0).then(|| *used as f64 * 100.0 / *most as f64)), |_| (Some(Range::up_to(90.0)), None))
+        .of_server().needing_sessions(),
 ];
 
 /// Ready jobs while no worker is alive. Earlier checks set limits on it, in place of the finding `no-worker`.

@@ -3,6 +3,7 @@
 use super::culprit::Culprit;
 use super::facts::Facts;
 use super::memo::Recent;
+use super::since::{Clues, Since};
 use crate::model::{Reading, Trouble, text_enum};
 use crate::text::counted;
 
@@ -41,32 +42,115 @@ pub struct Finding {
     pub level: Level,
     /// The figure that this finding compares with a limit, if any. `check` applies that figure's ranges instead.
     pub figure: Option<&'static str>,
+    /// Completes "it fires when" in the manual's table of alerts.
+    pub(super) fires_when: &'static str,
+    /// An earlier name, which the annotations of alert rules may use.
+    pub(crate) old_name: Option<&'static str>,
     pub(super) judge: fn(Facts<'_>) -> Judged,
     pub(super) lasts: Lasts,
-    /// Whether it takes the number and the age of the waiting jobs to rule the finding out.
-    pub(super) needs_waiting: bool,
+    pub(super) began: Began,
+    pub(super) scope: Scope,
+    pub(super) needs: Needs,
+    pub(super) gauge: Gauge,
+    pub(super) stops_claims: StopsClaims,
+    /// Whether workers that can't connect would cause this finding.
+    pub(super) may_be_lockout: bool,
     /// Markdown with placeholders.
     pub runbook: &'static str,
 }
 
 /// Declares a module's finding. Expects a `judge` function in the module and the runbook `<name>.md` next to it.
+/// Only `old_name` may be left out, so that no finding gets a default that nobody thought about.
 macro_rules! finding {
-    ($name:literal, $title:literal, $level:ident, $lasts:expr $(, figure: $figure:literal)? $(, needs_waiting: $needs:literal)?) => {
-        pub(super) const FINDING: $crate::diagnosis::finding::Finding =
-            $crate::diagnosis::finding::Finding {
+    (
+        name: $name:literal,
+        $(old_name: $old_name:literal,)?
+        title: $title:literal,
+        fires_when: $fires_when:literal,
+        gauge: $gauge:expr,
+        $($field:ident: $value:expr,)*
+    ) => {
+        pub(in crate::diagnosis) const FINDING: $crate::diagnosis::finding::Finding = {
+            use $crate::diagnosis::finding::{Began, Finding, Gauge, Lasts, Level, Needs, Scope, StopsClaims};
+            Finding {
                 name: $name,
+                old_name: [$(Some($old_name),)? None][0],
                 title: $title,
-                level: $crate::diagnosis::finding::Level::$level,
-                // `None` unless a figure is named
-                figure: [$(Some($figure),)? None][0],
+                fires_when: $fires_when,
+                gauge: $gauge,
+                figure: $gauge.compared(),
                 judge,
-                lasts: $lasts,
-                needs_waiting: [$($needs,)? false][0],
                 runbook: include_str!(concat!($name, ".md")),
-            };
+                $($field: $value,)*
+            }
+        };
     };
 }
 pub(super) use finding;
+
+/// How the start of the problem is found.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Began {
+    /// The database doesn't record it.
+    WhenFirstSeen,
+    /// By times in the database. If the function finds none, the time counts at which pgwake first saw it.
+    By(fn(Clues<'_>) -> Option<Since>),
+}
+
+/// What a finding is about. It's reported once for that, however many queues there are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Scope {
+    Queue,
+    /// pgwake's own samples of a database. Only such a finding is still judged when they're stale.
+    Samples,
+    Database,
+    Server,
+}
+
+/// What pgwake must see to rule a finding out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Needs {
+    /// Only what its `judge` asks for.
+    OwnEvidence,
+    /// The number and the age of the waiting jobs. Without them, the verdict is never good.
+    WaitingJobs,
+    /// Only the list of other sessions. Hosted servers may keep it from ordinary roles, and `check` stays OK then.
+    Sessions,
+}
+
+/// How a finding relates to a row of [`FIGURES`](super::figures::FIGURES), given by its name.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Gauge {
+    None,
+    /// It compares the figure with a limit, and gives it its level on the screen. `check` applies the figure's
+    /// ranges instead.
+    Compares(&'static str),
+    /// It gives the figure its level on the screen, but goes by other evidence, too.
+    Explains(&'static str),
+    /// `check` leaves the finding out if the user has set a range for the figure.
+    YieldsTo(&'static str),
+}
+
+impl Gauge {
+    pub(super) const fn compared(self) -> Option<&'static str> {
+        match self {
+            Self::Compares(figure) => Some(figure),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a finding explains why any ready job isn't claimed. Better explanations come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum StopsClaims {
+    /// It says why.
+    Cause,
+    /// It says who doesn't claim, but not why.
+    Suspect,
+    /// It only says that work stands still. Anything that's known about the job's type says more.
+    Symptom,
+    No,
+}
 
 /// How long a condition must hold before its alert fires, and how long it must be clear before the alert ends.
 #[derive(Clone, Copy, Debug)]
@@ -80,9 +164,6 @@ pub(super) enum Lasts {
     /// A measured value that must stay beyond its limit for this many seconds.
     ValueFor(fn(Facts<'_>) -> f64),
 }
-
-/// The only finding that is still judged when the sample is stale.
-pub(super) const STALE: &str = "numbers-stale";
 
 /// Seconds that a yes-or-no condition must stay clear before its alert ends.
 const FACT_IS_OVER: f64 = 3.0;
@@ -99,16 +180,21 @@ impl Finding {
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
         let anew = || {
             let judged = (self.judge)(facts);
-            if self.needs_waiting { judged.unless_blind(facts) } else { judged }
+            if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
         };
         match (facts.staleness(), facts.memo) {
-            _ if self.name == STALE => anew(),
+            _ if self.scope == Scope::Samples => anew(),
             (Some(why), _) => Judged::unknown(why),
             (None, Some(memo)) => {
                 memo.verdict(self.name, Recent { heard: facts.heard, trend: facts.trend }, anew)
             }
             (None, None) => anew(),
         }
+    }
+
+    /// Whether the screen gives this figure the finding's level while the finding is bad.
+    pub(crate) fn rates(&self, figure: &str) -> bool {
+        matches!(self.gauge, Gauge::Compares(name) | Gauge::Explains(name) if name == figure)
     }
 
     pub(crate) fn title_for(&self, judged: &Judged) -> &'static str {
@@ -170,6 +256,18 @@ pub struct Judged {
     pub title: Option<&'static str>,
     /// The rows that the evidence points to. Empty unless the verdict is bad.
     pub(crate) culprits: Vec<Culprit>,
+    pub(super) gap: Option<Gap>,
+}
+
+/// A reason for having no verdict that a healthy queue can have, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Gap {
+    /// This role may not read the evidence.
+    NoPrivilege,
+    /// The culprit may be among the sessions that this role can't see.
+    HiddenSessions,
+    /// Finished jobs leave no trace, and pgwake hasn't watched for long enough.
+    ShortLook,
 }
 
 /// A firing alert can only end when its value is below this share of the limit.
@@ -178,7 +276,7 @@ const MARGIN: f64 = 0.9;
 impl Judged {
     fn new(verdict: Verdict, figure: impl Into<String>) -> Self {
         let figure = figure.into();
-        Self { verdict, detail: figure.clone(), figure, title: None, culprits: Vec::new() }
+        Self { verdict, detail: figure.clone(), figure, title: None, culprits: Vec::new(), gap: None }
     }
 
     pub(super) fn good(figure: impl Into<String>) -> Self {
@@ -210,6 +308,7 @@ impl Judged {
         match reading.trouble() {
             Some(Trouble::NotApplicable(why)) => Self::not_applicable(why),
             Some(Trouble::Skipped(why)) => Self::skipped(why),
+            Some(why @ Trouble::NoPrivilege) => Self::unknown(why.to_string()).with_gap(Gap::NoPrivilege),
             Some(why) => Self::unknown(why.to_string()),
             None => Self::unknown("not read yet"),
         }
@@ -262,7 +361,8 @@ impl Judged {
                 "{} hidden from this role; ask for: {}",
                 counted(hidden.sessions, "session"),
                 hidden.grant()
-            )),
+            ))
+            .with_gap(Gap::HiddenSessions),
             _ => self,
         }
     }
@@ -274,6 +374,11 @@ impl Judged {
             Some(spot) if matches!(self.verdict, Verdict::Good | Verdict::Near) => Self::skipped(spot.why),
             _ => self,
         }
+    }
+
+    #[must_use]
+    pub(super) fn with_gap(self, gap: Gap) -> Self {
+        Self { gap: Some(gap), ..self }
     }
 
     /// Adds culprits, if the verdict is bad.

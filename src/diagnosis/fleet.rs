@@ -270,7 +270,8 @@ impl Database {
 fn stale(mut row: QueueRow) -> QueueRow {
     let old = format!("no sample for {}", age(row.age_s.unwrap_or_default().floor()));
     if row.level() == Level::Ok {
-        row.verdict = verdict("numbers-stale", Level::Unknown, "numbers are stale", &old);
+        let finding = &super::findings::numbers_stale::FINDING;
+        row.verdict = verdict(finding.name, Level::Unknown, finding.title, &old);
     } else {
         row.verdict.detail = format!("{old} · {}", row.verdict.detail);
     }

@@ -5,8 +5,9 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
-use super::onset::{self, Since, Watched};
+use super::onset::{self, Watched};
 use super::series::Series;
+use super::since::Since;
 use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
 use crate::text::{age, ago, clean, counted, rate};
 

@@ -23,6 +23,7 @@ pub(crate) mod queue_row;
 mod range;
 pub mod runbook;
 pub mod series;
+mod since;
 mod standstill;
 mod tracker;
 pub mod why_job_waits;
@@ -36,6 +37,6 @@ pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 #[doc(hidden)]
 pub use fleet::{Fleet, FleetView};
 pub(crate) use memo::Memo;
-pub use onset::Since;
 pub use range::Range;
+pub use since::Since;
 pub use tracker::Tracker;

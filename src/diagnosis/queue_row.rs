@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 
 use chrono::{DateTime, Utc};
 
-use super::finding::{Finding, Level, STALE};
-use super::findings::{find, is_server_wide};
+use super::finding::{Finding, Level, Scope};
+use super::findings::find;
 use super::headline::{Diagnosis, Inputs, diagnose_among, worst_among};
 use super::series::Curve;
 use crate::model::{OutageKind, Reading, Sample};
@@ -56,7 +56,7 @@ pub(crate) struct RowFigures {
 }
 
 fn is_of_queue(finding: &Finding) -> bool {
-    !is_server_wide(finding) || finding.name == STALE
+    matches!(finding.scope, Scope::Queue | Scope::Samples)
 }
 
 impl QueueRow {

@@ -3,29 +3,16 @@
 use chrono::{DateTime, Utc};
 
 use super::facts::{Facts, describe_locker};
-use super::finding::Verdict;
-use super::findings::{failing, find, job_repeats, job_runs_long, jobs_blocked, no_worker};
-use super::findings::{scheduled_overdue, type_waits};
+use super::finding::{StopsClaims, Verdict};
+use super::findings::{FINDINGS, failing, find, job_repeats, job_runs_long, jobs_blocked, no_worker};
+use super::findings::{
+    never_claimed, rows_locked, scheduled_overdue, type_waits, unknown_state, worker_gone,
+};
 use super::orphans::{Death, Held};
 use crate::model::{
     Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Repeater, Rescuer, WorkerRow,
 };
 use crate::text::{age, ago, attempts, count, counted};
-
-/// Findings that keep a ready job from being claimed, in the order in which they are checked.
-const BLOCKERS: &[&str] = &[
-    "table-missing",
-    "table-locked",
-    "read-only",
-    "no-worker",
-    "rows-locked",
-    "claims-fail",
-    "workers-throttled",
-    "wake-ups-missing",
-    "worker-stuck",
-    "nothing-finishes",
-    "nothing-starts",
-];
 
 /// The reason, with its evidence and what to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +31,10 @@ fn because(cause: &'static str, text: impl Into<String>) -> Why {
 impl Why {
     fn helps(self, action: JobAction) -> Self {
         Self { action: Some(action), ..self }
+    }
+
+    fn is_symptom(&self) -> bool {
+        find(self.cause).is_some_and(|(_, finding)| finding.stops_claims == StopsClaims::Symptom)
     }
 
     /// Suggests a shell command. `options` point it at the same queue. People paste the command and job ids are
@@ -106,7 +97,7 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>) -> Why {
         Some(JobState::Scheduled) => explain_scheduled(job, facts),
         Some(JobState::Ready) => explain_ready(job, facts),
         None => because(
-            "unknown-state",
+            unknown_state::FINDING.name,
             format!("its status {:?} isn't in the profile, so no worker claims it", job.status),
         ),
     }
@@ -116,7 +107,7 @@ fn explain_scheduled(job: &JobFacts, facts: Facts<'_>) -> Why {
     let text = match job.row.due.map(|due| (due - facts.sample.taken_at).as_seconds_f64()) {
         Some(left) if scheduled_overdue::is_late(facts, -left) => {
             let text = format!("it's {} overdue · {}", age(-left), scheduled_overdue::about_mover(facts));
-            return because("scheduled-overdue", text);
+            return because(scheduled_overdue::FINDING.name, text);
         }
         Some(left) => format!("it's due in {}", age(left)),
         None => "it's put off forever".to_owned(),
@@ -127,10 +118,11 @@ fn explain_scheduled(job: &JobFacts, facts: Facts<'_>) -> Why {
 fn explain_hindrance(job: &JobFacts, facts: Facts<'_>) -> Option<Why> {
     Some(match job.held_back.as_ref()? {
         Hindrance::Unclaimable(why) => {
-            because("never-claimed", format!("no worker will ever claim it: {why}"))
+            because(never_claimed::FINDING.name, format!("no worker will ever claim it: {why}"))
         }
         Hindrance::Blocked(by) => {
-            let cause = if jobs_blocked::is_dead(facts, by) { "jobs-blocked" } else { "blocked" };
+            let cause =
+                if jobs_blocked::is_dead(facts, by) { jobs_blocked::FINDING.name } else { "blocked" };
             because(cause, format!("it's blocked: it waits for {}", jobs_blocked::describe(facts, by)))
         }
     })
@@ -154,7 +146,7 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
         (left, Some(death)) => {
             let ends = left
                 .map_or_else(|| "has no known end".to_owned(), |left| format!("expires in {}", age(left)));
-            because("worker-gone", format!("{}, and its lease {ends}", death.describe(holder)))
+            because(worker_gone::FINDING.name, format!("{}, and its lease {ends}", death.describe(holder)))
                 .helps(JobAction::Release)
         }
         (_, None) => explain_locked(job, holder, facts),
@@ -167,10 +159,16 @@ fn explain_locked(job: &JobFacts, holder: &str, facts: Facts<'_>) -> Why {
     let locked =
         format!("locked by {holder}{}", held_s.map_or_else(String::new, |s| format!(" for {}", age(s))));
     if let Some(why) = no_worker::why_probably(facts).filter(|_| facts.reports_no_workers()) {
-        return because("no-worker", format!("{locked}, but there's probably no worker: {why}"));
+        return because(
+            no_worker::FINDING.name,
+            format!("{locked}, but there's probably no worker: {why}"),
+        );
     }
     if held_s.zip(facts.overlong_after(&job.row.job_type)).is_some_and(|(held, most)| held > most) {
-        return because("job-runs-long", locked + &job_runs_long::compared(facts, &job.row.job_type));
+        return because(
+            job_runs_long::FINDING.name,
+            locked + &job_runs_long::compared(facts, &job.row.job_type),
+        );
     }
     let ways = &facts.sample.ways;
     let is_alive = facts.workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
@@ -200,13 +198,16 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
         return why;
     }
     if let Some(locker) = job.place.as_ref().and_then(|place| place.locked.stuck_by()) {
-        return because("rows-locked", format!("its row is locked by {}", describe_locker(locker)));
+        return because(
+            rows_locked::FINDING.name,
+            format!("its row is locked by {}", describe_locker(locker)),
+        );
     }
     let (blocked, unknown) = find_blocker(facts);
-    let is_symptom = |why: &Why| why.cause.starts_with("nothing-");
-    let passed_over = type_waits::of_type(facts, &job.row.job_type).map(|text| because("type-waits", text));
+    let passed_over =
+        type_waits::of_type(facts, &job.row.job_type).map(|text| because(type_waits::FINDING.name, text));
     match (blocked, passed_over) {
-        (Some(why), _) if !is_symptom(&why) => return why,
+        (Some(why), _) if !why.is_symptom() => return why,
         (_, Some(why)) | (Some(why), None) => return why,
         (None, None) => {}
     }
@@ -223,7 +224,9 @@ pub fn explain_unread(trouble: &str, facts: Facts<'_>) -> Why {
 /// Returns the first finding that blocks all claims, and the findings ahead of it that couldn't be checked.
 fn find_blocker(facts: Facts<'_>) -> (Option<Why>, Vec<String>) {
     let mut unknown = Vec::new();
-    for (_, finding) in BLOCKERS.iter().filter_map(|name| find(name)) {
+    let mut blockers: Vec<_> = FINDINGS.iter().filter(|f| f.stops_claims != StopsClaims::No).collect();
+    blockers.sort_by_key(|finding| finding.stops_claims);
+    for finding in blockers {
         let judged = finding.judge(facts);
         match judged.verdict {
             Verdict::Bad => {
@@ -246,7 +249,10 @@ fn is_claimed_by_none(job_type: &str, facts: Facts<'_>) -> Option<Why> {
         format!(", and the last one that did was seen {}", ago(seconds))
     });
     let others = counted(workers.len() as u64, "worker");
-    Some(because("type-waits", format!("no worker claims jobs of type {job_type} ({others} alive){since}")))
+    Some(because(
+        type_waits::FINDING.name,
+        format!("no worker claims jobs of type {job_type} ({others} alive){since}"),
+    ))
 }
 
 fn describe_place(job: &JobFacts, facts: Facts<'_>) -> String {

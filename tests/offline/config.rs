@@ -82,6 +82,14 @@ fn the_runbooks_are_printed_into_their_document() {
 }
 
 #[test]
+fn the_alerts_are_listed_in_their_document() {
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/alerts.md")).unwrap();
+    let (before, rest) = page.split_once("| alert |").unwrap();
+    let (_, after) = rest.split_once("\n\n").unwrap();
+    held("docs/alerts.md", &format!("{before}{}\n{after}", pgwake::diagnosis::runbook::table()));
+}
+
+#[test]
 fn the_metrics_are_listed_in_their_document() {
     held("docs/metrics.md", &documents::metrics());
 }

@@ -16,6 +16,7 @@ mod program;
 mod config;
 mod conninfo;
 mod files;
+mod findings;
 mod fuzz;
 mod http;
 mod install;

@@ -1,9 +1,21 @@
 //! The statement that claims jobs is slow.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, figures, finding};
 use crate::text::millis;
 
-finding!("claim-slow", "claims are slow", Warn, Lasts::Value, figure: "claim_p99");
+finding! {
+    name: "claim-slow",
+    title: "claims are slow",
+    fires_when: "1 in 100 claims takes more than 100 ms",
+    gauge: Gauge::Compares(figures::CLAIM_P99),
+    level: Level::Warn,
+    lasts: Lasts::Value,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let text = |ms| millis(Some(ms));

@@ -1,10 +1,23 @@
 //! Workers try to claim ready jobs and get none.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, figures, finding};
 use crate::model::{Reading, SessionMark};
 use crate::text::{age, percent};
 
-finding!("claims-empty", "claims return no jobs", Warn, Lasts::Fact);
+finding! {
+    name: "claims-empty",
+    old_name: "claim-success",
+    title: "claims return no jobs",
+    fires_when: "less than 90 % of [claims get jobs](claims-and-reconnects.md#claim-success)",
+    gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let vitals = &facts.sample.vitals;

@@ -1,9 +1,21 @@
 //! Too few claims get jobs, mostly because the server refuses them.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, figures, finding};
 use crate::text::percent;
 
-finding!("claims-fail", "claims fail", Critical, Lasts::Fact);
+finding! {
+    name: "claims-fail",
+    title: "claims fail",
+    fires_when: "less than 90 % of claims get jobs, mostly because the server refuses them",
+    gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
+    level: Level::Critical,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let vitals = &facts.sample.vitals;

@@ -1,15 +1,24 @@
 //! Work has stalled while the server refuses new connections, so workers probably can't connect.
 
-use super::{FINDINGS, Facts, Judged, Lasts, Verdict, finding};
+use super::{FINDINGS, Facts, Judged, Verdict, finding};
 use crate::diagnosis::connections::{describe_limit, reached_limits};
 use crate::model::LimitOf;
 
-finding!("connection-limit", "connection limit is reached", Critical, Lasts::Fact);
+finding! {
+    name: "connection-limit",
+    title: "connection limit is reached",
+    fires_when: "work has stalled, and the server, the database or a role that may work on the queue has \
+        no connection left",
+    gauge: Gauge::None,
+    level: Level::Critical,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::Sessions,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
-/// Findings that a worker without a connection causes. A pool may fill the limit of its role or database all day,
-/// so such a limit is a problem only together with one of these.
-const SYMPTOMS: &[&str] =
-    &["no-worker", "wake-ups-missing", "leases-expired", "type-waits", "nothing-starts", "oldest-ready"];
 /// On a full server, it's enough that a job has waited this many seconds while nothing runs.
 const WAITS: f64 = 3.0;
 
@@ -17,9 +26,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     let limit = match reached_limits(facts) {
         Ok([]) => return Judged::good("not reached"),
         Ok([first, ..]) => first,
-        Err(unjudged) => return unjudged,
+        Err(unjudged) => return *unjudged,
     };
-    let mut symptoms = FINDINGS.iter().filter(|finding| SYMPTOMS.contains(&finding.name));
+    // A pool may fill the limit of its role or database all day, so such a limit is no problem without a symptom.
+    let mut symptoms = FINDINGS.iter().filter(|finding| finding.may_be_lockout);
     let stands_still = limit.of == LimitOf::Server && facts.oldest() >= WAITS && facts.is_idle();
     let has_stalled = stands_still || symptoms.any(|finding| finding.judge(facts).verdict == Verdict::Bad);
     Judged::bad_if(has_stalled && !facts.is_blocked(), format!("{} of {}", limit.used, limit.limit))

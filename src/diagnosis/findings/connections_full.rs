@@ -1,16 +1,28 @@
 //! The server has no connection left for ordinary roles.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::diagnosis::connections::{describe_limit, reached_limits};
 use crate::model::LimitOf;
 
-finding!("connections-full", "no connection is left", Warn, Lasts::Fact);
+finding! {
+    name: "connections-full",
+    title: "no connection is left",
+    fires_when: "`max_connections` less the reserved slots is in use",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Server,
+    needs: Needs::Sessions,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     match reached_limits(facts).map(|all| all.iter().find(|limit| limit.of == LimitOf::Server)) {
         Ok(None) => Judged::good("not reached"),
         Ok(Some(limit)) => Judged::bad(format!("{} of {}", limit.used, limit.limit))
             .because(format!("{} · new producers and workers can't connect", describe_limit(limit))),
-        Err(unjudged) => unjudged,
+        Err(unjudged) => *unjudged,
     }
 }

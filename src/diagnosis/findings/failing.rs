@@ -1,11 +1,23 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::series::TREND_SPAN;
 use crate::model::{Attempts, Outcomes};
 use crate::text::{age, count, counted, rate};
 
-finding!("failing", "jobs fail", Warn, Lasts::ConfirmedFact);
+finding! {
+    name: "failing",
+    title: "jobs fail",
+    fires_when: "all or most jobs fail, or those of one type",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 /// Fewer failed jobs than this may be a coincidence.
 const JOBS: u64 = 5;
@@ -29,15 +41,46 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
 }
 
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let attempts = clues.facts.sample.activity.attempts.current();
+    let job_type = attempts.and_then(blamed_type).map(|(name, _)| name).filter(|name| !name.is_empty());
+    began_in_past(clues, job_type).or_else(|| streak_start(clues.facts, job_type))
+}
+
+fn began_in_past(clues: Clues<'_>, job_type: Option<&str>) -> Option<Since> {
+    let past = clues.past?;
+    let found = past.value()?.failing.iter().find(|of| of.job_type.as_deref() == job_type)?;
+    Some(Since { or_earlier: found.or_earlier, ..Since::before(past.at()?, found.since_s)? })
+}
+
+/// The first failure after the last success. The sample looks back only a few minutes.
+fn streak_start(facts: Facts<'_>, job_type: Option<&str>) -> Option<Since> {
+    let reading = &facts.sample.activity.attempts;
+    let attempts = reading.current()?;
+    let outcomes =
+        job_type.and_then(|name| attempts.of_type(name)).map_or(&attempts.all, |of| &of.outcomes);
+    let seconds = outcomes.streak_s?;
+    let seen_s = attempts.reach_s.map_or(Attempts::LATELY_S, |reach| reach.min(Attempts::LATELY_S));
+    let or_earlier =
+        outcomes.last_success_s.is_none_or(|success| success > seen_s) && seconds > seen_s * 0.9;
+    Some(Since { or_earlier, ..Since::before(reading.at()?, seconds)? })
+}
+
+/// The type that explains the failures. If nothing succeeds, no single type does.
+fn blamed_type(attempts: &Attempts) -> Option<(&str, &Outcomes)> {
+    if matches!(describe(attempts, &attempts.all), Some(Failures::Every(_))) {
+        return None;
+    }
+    let first = attempts.types.iter().find(|of| describe(attempts, &of.outcomes).is_some())?;
+    Some((&first.job_type, &first.outcomes))
+}
+
 fn by_table(facts: Facts<'_>, attempts: &Attempts) -> Option<Judged> {
     let failed_types = attempts.types.iter().filter(|of| describe(attempts, &of.outcomes).is_some());
     let failed_types: Vec<_> = failed_types.collect();
-    let of_all = describe(attempts, &attempts.all);
-    // If one type explains it, name the type. If nothing succeeds, say that.
-    let (whose, outcomes) = match (failed_types.first(), &of_all) {
-        (_, Some(Failures::Every(_))) | (None, Some(_)) => (None, &attempts.all),
-        (Some(first), _) => (Some(first.job_type.as_str()), &first.outcomes),
-        (None, None) => return None,
+    let (whose, outcomes) = match blamed_type(attempts) {
+        Some((job_type, outcomes)) => (Some(job_type), outcomes),
+        None => (None, &attempts.all),
     };
     let only_type =
         failed_types.first().filter(|_| attempts.types.len() == 1).map(|of| of.job_type.as_str());

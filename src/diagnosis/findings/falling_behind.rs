@@ -1,10 +1,22 @@
 //! Work gets done, but jobs become due faster.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::model::Attempts;
 use crate::text::rate;
 
-finding!("falling-behind", "falling behind", Warn, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "falling-behind",
+    title: "falling behind",
+    fires_when: "jobs wait longer than usual, and more become due than get done",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::By(|clues| clues.backlog_start()),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 /// The backlog must grow by this share of the jobs that end, and by [`JOBS`] within the span of a rate.
 const SHARE: f64 = 0.1;

@@ -1,10 +1,22 @@
 //! A job is started again and again, and never ends.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, finding};
 use crate::model::Repeater;
 use crate::text::{count, counted};
 
-finding!("job-repeats", "a job keeps coming back", Warn, Lasts::ConfirmedFact);
+finding! {
+    name: "job-repeats",
+    title: "a job keeps coming back",
+    fires_when: "a job has had 10 attempts, or two of its runs ended without a result",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.repeats;

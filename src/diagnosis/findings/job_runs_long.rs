@@ -1,10 +1,22 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::Lease;
 use crate::text::{age, counted};
 
-finding!("job-runs-long", "a job takes far too long", Warn, Lasts::ConfirmedFact);
+finding! {
+    name: "job-runs-long",
+    title: "a job takes far too long",
+    fires_when: "a job runs far longer than its type usually does",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
@@ -39,6 +51,12 @@ fn judge(facts: Facts<'_>) -> Judged {
         lease.holder,
         compared(facts, &lease.job_type)
     ))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let [Culprit::Lease(id), ..] = clues.culprits else { return None };
+    let lease = clues.facts.leases().iter().find(|lease| lease.id == *id)?;
+    clues.ago(clues.facts.held_s(lease)?)
 }
 
 /// `, and mail usually takes up to 0.2s`.

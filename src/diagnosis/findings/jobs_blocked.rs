@@ -1,10 +1,22 @@
 //! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::{Blocked, Obstacle};
 use crate::text::{age, count, counted};
 
-finding!("jobs-blocked", "jobs are blocked", Warn, Lasts::ConfirmedFact);
+finding! {
+    name: "jobs-blocked",
+    title: "jobs are blocked",
+    fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead or takes far too long",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 /// Seconds that a library may take to pass a key on.
 const HANDOVER_S: f64 = 5.0;
@@ -14,8 +26,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(held) = reading.current() else {
         return Judged::without(reading, "the profile doesn't describe it");
     };
-    let mut stuck: Vec<&Blocked> = held.blocked.iter().filter(|group| is_stuck(facts, group)).collect();
-    stuck.sort_by_key(|group| std::cmp::Reverse(group.jobs));
+    let stuck = stuck_groups(facts, &held.blocked);
     let Some(first) = stuck.first() else {
         return Judged::good(format!(
             "{} blocked",
@@ -33,6 +44,19 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(jobs.clone())
         .blaming(culprits)
         .because(format!("{jobs} {verb} for {}{others}", describe(facts, &first.by)))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let reading = &clues.facts.sample.activity.held_back;
+    let first = *stuck_groups(clues.facts, &reading.current()?.blocked).first()?;
+    Since::before(reading.at()?, first.by.held_s.map_or(first.waited_s, |held| held.min(first.waited_s)))
+}
+
+/// The largest comes first.
+fn stuck_groups<'a>(facts: Facts<'_>, blocked: &'a [Blocked]) -> Vec<&'a Blocked> {
+    let mut stuck: Vec<&Blocked> = blocked.iter().filter(|group| is_stuck(facts, group)).collect();
+    stuck.sort_by_key(|group| std::cmp::Reverse(group.jobs));
+    stuck
 }
 
 fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {

@@ -1,10 +1,23 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::Rescuer;
 use crate::text::{ago, counted};
 
-finding!("leases-expired", "leases stay expired", Warn, Lasts::Fact);
+finding! {
+    name: "leases-expired",
+    title: "leases stay expired",
+    fires_when: "leases have expired, and nobody has freed their jobs. Where workers take them over, they \
+        have the fallback interval (30 s) for that",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: true,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
@@ -39,5 +52,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     });
     let detail =
         format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
-    Judged::bad(figure).blaming(named.into_iter().chain(culprits)).because(s.ways.with_lease_assumption(detail))
+    Judged::bad(figure)
+        .blaming(named.into_iter().chain(culprits))
+        .because(s.ways.with_lease_assumption(detail))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    clues.first_expiry().map(Since::at)
 }

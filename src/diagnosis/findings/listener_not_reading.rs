@@ -1,10 +1,22 @@
 //! A listener doesn't read what the server sends, and keeps the notification queue from shrinking.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, finding};
 use crate::diagnosis::listeners;
 use crate::text::count;
 
-finding!("listener-not-reading", "listener doesn't read", Warn, Lasts::Fact);
+finding! {
+    name: "listener-not-reading",
+    title: "listener doesn't read",
+    fires_when: "a listening session doesn't read what the server sends",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Server,
+    needs: Needs::Sessions,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.sessions;

@@ -1,11 +1,24 @@
 //! A listening session has a transaction open, so the notification queue can't shrink.
 
-use super::{Culprit, Facts, Judged, Lasts, Verdict, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::listeners;
 use crate::model::{Session, SessionMark};
 use crate::text::age;
 
-finding!("listener-transaction", "listener in a transaction", Warn, Lasts::Value);
+finding! {
+    name: "listener-transaction",
+    title: "listener in a transaction",
+    fires_when: "a session that ran `LISTEN` has had a transaction open for more than 5 s, or \
+        notifications pile up during a long transaction that isn't a backup",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Value,
+    began: Began::By(began),
+    scope: Scope::Server,
+    needs: Needs::Sessions,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 /// Judges p99 of the open transactions: with fewer than a hundred listeners, that's the oldest. Whether a session listens
 /// is a guess from its statements, because the server doesn't show the channels of other sessions.
@@ -38,4 +51,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         )),
         None => judged.unless_hidden(facts),
     }
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let (_, open) = clues.facts.longest_of(SessionMark::ProbableListener)?;
+    clues.ago(open)
 }

@@ -2,7 +2,9 @@
 
 use super::culprit::Culprit;
 use super::facts::Facts;
-use super::finding::{Finding, Judged, Lasts, Verdict, finding};
+use super::figures;
+use super::finding::{Finding, Gap, Judged, Scope, Verdict, finding};
+use super::since::{Clues, Since};
 pub use notify_lock::describe_notify_lock;
 
 macro_rules! findings {
@@ -52,25 +54,14 @@ findings! {
     unknown_state
 }
 
-/// Findings about the server. With several queues, they are reported once.
-const SERVER_WIDE: &[&str] = &[
-    "numbers-stale",
-    "read-only",
-    "notify-queue-fills",
-    "notify-queue-grows",
-    "notify-lock",
-    "connections-full",
-    "listener-transaction",
-    "listener-not-reading",
-];
-
+/// Whether a finding is the same for all queues of a database, and so is reported once.
 pub fn is_server_wide(finding: &Finding) -> bool {
-    SERVER_WIDE.contains(&finding.name)
+    finding.scope != Scope::Queue
 }
 
 /// Whether a finding is as true for the other databases of the server.
 pub(crate) fn is_of_all_databases(finding: &Finding) -> bool {
-    is_server_wide(finding) && !["numbers-stale", "read-only"].contains(&finding.name)
+    finding.scope == Scope::Server
 }
 
 /// Looks up a finding by name, along with its index in `FINDINGS`.
@@ -119,7 +110,7 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::diagnosis::facts::Facts;
-    use crate::diagnosis::finding::{STALE, Verdict};
+    use crate::diagnosis::finding::Verdict;
     use crate::model::{Reading, Sample, Session, SessionMark};
     use chrono::{DateTime, Utc};
 
@@ -133,7 +124,7 @@ mod tests {
     #[test]
     fn without_data_nothing_is_good_and_a_calm_queue_has_no_finding() {
         let empty = Sample::empty("jobs", AT);
-        for finding in FINDINGS.iter().filter(|f| f.name != STALE) {
+        for finding in FINDINGS.iter().filter(|f| f.scope != Scope::Samples) {
             assert!(verdict(finding.name, &empty).why_unjudged().is_some(), "{}", finding.name);
             let calm = verdict(finding.name, &calm("jobs"));
             let is_slow = ["type-waits", "old-snapshot"].contains(&finding.name);

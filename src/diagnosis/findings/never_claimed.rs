@@ -1,9 +1,21 @@
 //! Jobs look ready, but the library's claim passes over them.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::text::counted;
 
-finding!("never-claimed", "no worker can claim a job", Warn, Lasts::Fact);
+finding! {
+    name: "never-claimed",
+    title: "no worker can claim a job",
+    fires_when: "a job is ready, but the library's claim leaves it out",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.held_back;

@@ -1,10 +1,22 @@
 //! Jobs are due, and nobody works on them.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, figures, finding};
 use crate::model::{LibraryWorker, Trouble};
 use crate::text::{age, ago, count, counted};
 
-finding!("no-worker", "no worker alive", Critical, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "no-worker",
+    title: "no worker alive",
+    fires_when: "jobs are due and no worker is alive, or probably none is",
+    gauge: Gauge::YieldsTo(figures::UNATTENDED.name),
+    level: Level::Critical,
+    lasts: Lasts::Fact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: true,
+}
 
 /// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
 const RECENT: f64 = 20.0;
@@ -54,6 +66,13 @@ fn judge(facts: Facts<'_>) -> Judged {
         _ => facts.waiting(),
     };
     Judged::bad(format!("{} due", count(due))).blaming(culprit).because(format!("{what} · {last}"))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let now = clues.facts.sample.taken_at;
+    let silent = clues.heartbeats().map(|(_, at)| at).max().map(|at| (now - at).as_seconds_f64());
+    let expired = clues.first_expiry().map(|at| (now - at).as_seconds_f64());
+    clues.quiet_for(silent.or(clues.waited_s()).or(expired))
 }
 
 /// Whether workers without heartbeats are finishing jobs. The rate is derived from counts, so a low rate may be noise.

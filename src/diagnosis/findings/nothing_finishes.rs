@@ -2,11 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::Lease;
 use crate::text::{age, counted};
 
-finding!("nothing-finishes", "running, but nothing finishes", Warn, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "nothing-finishes",
+    title: "running, but nothing finishes",
+    fires_when: "some jobs are running and others are ready, but none has started or finished for \
+        unusually long",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::Symptom,
+    may_be_lockout: false,
+}
 
 /// Seconds without a job starting or finishing that count as a stall: twice what the running types usually take.
 fn patience(facts: Facts<'_>, leases: &[Lease]) -> f64 {
@@ -57,4 +70,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad_if(running > 0 && is_waiting && stands_still, figure.clone())
         .blaming(culprits)
         .because(format!("{figure} running, none finished for {} · {}", age(still), facts.waiting()))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let held = clues.facts.leases().iter().filter_map(|lease| clues.facts.held_s(lease));
+    clues.quiet_for(held.min_by(f64::total_cmp))
 }

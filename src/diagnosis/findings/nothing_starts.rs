@@ -1,13 +1,22 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Gap, Judged, finding};
 use crate::model::BudgetState;
 use crate::text::age;
 
-finding!("nothing-starts", "no job starts", Warn, Lasts::ConfirmedFact, needs_waiting: true);
-
-/// Why the finding can't be judged where finished jobs leave no trace.
-pub(in crate::diagnosis) const SHORT_LOOK: &str = "a short look can't tell";
+finding! {
+    name: "nothing-starts",
+    title: "no job starts",
+    fires_when: "jobs are due, none has started for unusually long, and pgwake sees no cause",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::By(|clues| clues.ago(clues.facts.standstill()?.seconds)),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::Symptom,
+    may_be_lockout: true,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
@@ -21,7 +30,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good("no");
     }
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
-        return if facts.is_short_look() { Judged::not_applicable(SHORT_LOOK) } else { Judged::good("no") };
+        if facts.is_short_look() {
+            return Judged::not_applicable("a short look can't tell").with_gap(Gap::ShortLook);
+        }
+        return Judged::good("no");
     };
     let has_beaten = facts
         .live_library_workers()

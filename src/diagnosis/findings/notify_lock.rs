@@ -1,10 +1,22 @@
 //! Commits that send a wake-up are waiting for the NOTIFY commit lock, which serializes them.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, finding};
 use crate::model::{NotifyLock, locker_name};
 use crate::text::{age, count};
 
-finding!("notify-lock", "producers wait to commit", Warn, Lasts::Fact);
+finding! {
+    name: "notify-lock",
+    title: "producers wait to commit",
+    fires_when: "producers wait for each other to commit",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::By(|clues| clues.ago(clues.facts.sample.notify_lock.current()?.longest?)),
+    scope: Scope::Server,
+    needs: Needs::Sessions,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.notify_lock;

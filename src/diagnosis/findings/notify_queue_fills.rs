@@ -1,10 +1,23 @@
 //! The server's notification queue is filling up. When it's full, no commit with a wake-up succeeds.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, figures, finding};
 use crate::diagnosis::listeners::{queue_holder, queue_holder_pid};
 use crate::text::{age, percent};
 
-finding!("notify-queue-fills", "notification queue fills", Critical, Lasts::Value, figure: "queue_usage");
+finding! {
+    name: "notify-queue-fills",
+    old_name: "queue-full",
+    title: "notification queue fills",
+    fires_when: "30 % of the notification queue is in use",
+    gauge: Gauge::Compares(figures::QUEUE_USAGE),
+    level: Level::Critical,
+    lasts: Lasts::Value,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Server,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let usage = &facts.sample.vitals.queue_usage;

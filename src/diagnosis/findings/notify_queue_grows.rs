@@ -1,10 +1,23 @@
 //! The server's notification queue doesn't empty.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, figures, finding};
 use crate::diagnosis::listeners::{queue_holder, queue_holder_pid};
 use crate::text::percent;
 
-finding!("notify-queue-grows", "notification queue grows", Warn, Lasts::ValueFor(|facts| facts.limits.queue_usage_for_s), figure: "queue_usage");
+finding! {
+    name: "notify-queue-grows",
+    old_name: "queue-usage",
+    title: "notification queue grows",
+    fires_when: "10 % of the notification queue has been in use for 10 min",
+    gauge: Gauge::Compares(figures::QUEUE_USAGE),
+    level: Level::Warn,
+    lasts: Lasts::ValueFor(|facts| facts.limits.queue_usage_for_s),
+    began: Began::WhenFirstSeen,
+    scope: Scope::Server,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = Judged::reaches(&facts.sample.vitals.queue_usage, facts.limits.queue_usage_warn, percent);

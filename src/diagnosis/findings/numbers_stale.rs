@@ -1,9 +1,21 @@
 //! No new sample arrives, or the standby lags behind.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::text::{age, ago};
 
-finding!("numbers-stale", "numbers are stale", Warn, Lasts::Value);
+finding! {
+    name: "numbers-stale",
+    title: "numbers are stale",
+    fires_when: "pgwake gets no new numbers from the database",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Value,
+    began: Began::By(|clues| clues.ago(clues.facts.lag_s().unwrap_or(0.0))),
+    scope: Scope::Samples,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     if let Some(behind) = facts.lag_s() {

@@ -1,10 +1,23 @@
 //! A transaction, replication slot or standby holds back VACUUM, so every read of the queue has to skip dead rows.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, finding};
 use crate::model::VacuumBlockerKind;
 use crate::text::{age, millis};
 
-finding!("old-snapshot", "dead rows slow claims down", Warn, Lasts::Fact);
+finding! {
+    name: "old-snapshot",
+    title: "dead rows slow claims down",
+    fires_when: "an old transaction keeps dead rows, so the server needs more than 20 ms to find the first \
+        job",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.old_snapshot;

@@ -1,9 +1,21 @@
 //! A job has been due for longer than the limit.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, figures, finding};
 use crate::text::{age, rate};
 
-finding!("oldest-ready", "oldest ready job is late", Warn, Lasts::Value, figure: "oldest_ready_job_age", needs_waiting: true);
+finding! {
+    name: "oldest-ready",
+    title: "oldest ready job is late",
+    fires_when: "a job has been due for more than 60 s",
+    gauge: Gauge::Compares(figures::OLDEST),
+    level: Level::Warn,
+    lasts: Lasts::Value,
+    began: Began::By(|clues| clues.backlog_start()),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: true,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;

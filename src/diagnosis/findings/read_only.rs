@@ -1,8 +1,20 @@
 //! The server is read-only, so workers can't claim jobs.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 
-finding!("read-only", "the server accepts no writes", Critical, Lasts::Fact);
+finding! {
+    name: "read-only",
+    title: "the server accepts no writes",
+    fires_when: "the server accepts no writes",
+    gauge: Gauge::None,
+    level: Level::Critical,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Database,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.read_only;

@@ -1,9 +1,23 @@
 //! Workers are slow to recover from a lost connection.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, figures, finding};
 use crate::text::age;
 
-finding!("reconnect-slow", "reconnecting is slow", Warn, Lasts::Value, figure: "reconnect_recovery_seconds");
+finding! {
+    name: "reconnect-slow",
+    old_name: "recovery",
+    title: "reconnecting is slow",
+    fires_when: "after losing its LISTEN connection, a worker takes more than 60 s (p95) to reconnect and \
+        look for jobs",
+    gauge: Gauge::Compares(figures::RECOVERY),
+    level: Level::Warn,
+    lasts: Lasts::Value,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     Judged::above(&facts.sample.vitals.recovery_p95, facts.limits.recovery_p95_s, age)

@@ -1,9 +1,21 @@
 //! Scheduled jobs are past their time, and the process that should make them ready hasn't.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::text::{age, ago, counted};
 
-finding!("scheduled-overdue", "scheduled jobs are overdue", Warn, Lasts::ConfirmedFact);
+finding! {
+    name: "scheduled-overdue",
+    title: "scheduled jobs are overdue",
+    fires_when: "scheduled jobs are past their time, because the process that makes them ready hasn't",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.overdue;
@@ -21,6 +33,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(format!("{jobs}, {late}"))
         .blaming(mover.map(|w| Culprit::Worker(w.name.clone())))
         .because(format!("{jobs} up to {late} late · {}", about_mover(facts)))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let reading = &clues.facts.sample.activity.overdue;
+    Since::before(reading.at()?, reading.current()?.longest_s)
 }
 
 pub(in crate::diagnosis) fn is_late(facts: Facts<'_>, overdue_s: f64) -> bool {

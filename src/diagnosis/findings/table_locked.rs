@@ -1,10 +1,22 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::{TableLock, Trouble, locker_name, session_name};
 use crate::text::age;
 
-finding!("table-locked", "table locked", Critical, Lasts::Fact);
+finding! {
+    name: "table-locked",
+    title: "table locked",
+    fires_when: "another session has locked the queue's table",
+    gauge: Gauge::None,
+    level: Level::Critical,
+    lasts: Lasts::Fact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let ready = &facts.sample.counts.ready;
@@ -21,6 +33,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(_) => Judged::unread(ready),
         None => Judged::good("free"),
     }
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    clues.ago(clues.facts.sample.evidence.table_locks.current()?.first()?.seconds?)
 }
 
 fn describe(facts: Facts<'_>, lock: &TableLock, locker: &str) -> String {

@@ -1,9 +1,21 @@
 //! The queue's table was renamed or dropped.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::model::Trouble;
 
-finding!("table-missing", "table missing", Critical, Lasts::Fact);
+finding! {
+    name: "table-missing",
+    title: "table missing",
+    fires_when: "the queue's table, or one of its columns, no longer exists",
+    gauge: Gauge::None,
+    level: Level::Critical,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let ready = &facts.sample.counts.ready;

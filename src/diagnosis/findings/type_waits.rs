@@ -1,10 +1,23 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::{Quality, TypeCount};
 use crate::text::{age, counted};
 
-finding!("type-waits", "one type of job waits", Warn, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "type-waits",
+    title: "one type of job waits",
+    fires_when: "jobs of one type wait while workers keep finishing other types, or no live worker serves \
+        this type or queue",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: true,
+}
 
 /// A job type counts as skipped if it has waited this many times as long as any type that gets done.
 const SKIPPED: f64 = 10.0;
@@ -29,9 +42,19 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprit = Culprit::Type(first.job_type.clone());
     Judged::bad(format!("{} for {waited}", first.job_type)).blaming([culprit]).because(format!(
         "{} {} wait for up to {waited} · {reason}",
-        backlog.ready.value().map_or(Quality::Exact, |ready| ready.quality_of(&first.key)).count(first.jobs),
+        backlog
+            .ready
+            .value()
+            .map_or(Quality::Exact, |ready| ready.quality_of(&first.key))
+            .count(first.jobs),
         first.job_type
     ))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let [Culprit::Type(job_type), ..] = clues.culprits else { return None };
+    let waiting = clues.facts.ready_types().find(|of| of.job_type == *job_type)?;
+    Since::before(clues.facts.backlog?.taken_at, waiting.edge?)
 }
 
 /// The finding for one type.

@@ -1,8 +1,20 @@
 //! Rows are in a state that the profile doesn't know, so they may be jobs that wait.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 
-finding!("unknown-state", "rows in an unknown state", Unknown, Lasts::Value);
+finding! {
+    name: "unknown-state",
+    title: "rows in an unknown state",
+    fires_when: "rows have a state that the profile doesn't list",
+    gauge: Gauge::None,
+    level: Level::Unknown,
+    lasts: Lasts::Value,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.other_states;

@@ -1,10 +1,22 @@
 //! Workers are idle although jobs wait, or find most jobs without a wake-up.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::model::{BudgetState, WorkerRow};
 use crate::text::{age, percent};
 
-finding!("wake-ups-missing", "wake-ups don't arrive", Warn, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "wake-ups-missing",
+    title: "wake-ups don't arrive",
+    fires_when: "new jobs wait because workers get no wake-up",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: true,
+}
 
 /// When wake-ups work, an idle worker claims a job within this many seconds.
 const NOT_WOKEN: f64 = 2.0;

@@ -2,12 +2,24 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::orphans::{Death, Held};
 use crate::model::Lease;
 use crate::text::counted;
 
-finding!("worker-gone", "a dead worker holds jobs", Warn, Lasts::ConfirmedFact);
+finding! {
+    name: "worker-gone",
+    title: "a dead worker holds jobs",
+    fires_when: "a worker that's dead or was restarted still holds leases",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::ConfirmedFact,
+    began: Began::By(began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
@@ -35,6 +47,22 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
     let detail = format!("{}, and {whose} can't run {until}{others}", death.describe(name));
     Judged::bad(jobs).blaming(culprits).because(s.ways.with_lease_assumption(detail))
+}
+
+/// The earliest last sign of life among the dead workers that hold jobs.
+fn began(clues: Clues<'_>) -> Option<Since> {
+    let facts = clues.facts;
+    let deaths = facts.deaths();
+    let ends = facts.sample.holders.current()?.iter().filter_map(|holder| {
+        deaths.of(Held {
+            holder: &holder.name,
+            since: holder.oldest_since,
+            expires: holder.next_expiry,
+        })?;
+        let beats = clues.heartbeats().filter(|(name, _)| *name == holder.name && facts.is_gone(name));
+        beats.map(|(_, at)| at).max().max(holder.oldest_since).or(holder.next_expiry)
+    });
+    ends.min().map(Since::at)
 }
 
 /// The leases of each worker that is gone. Those of paused jobs hurt nobody.

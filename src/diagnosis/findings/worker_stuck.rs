@@ -1,9 +1,23 @@
 //! A worker sends heartbeats, but doesn't try to claim the jobs that are due.
 
-use super::{Culprit, Facts, Judged, Lasts, finding};
+use super::{Culprit, Facts, Judged, finding};
 use crate::model::{BudgetState, WorkerRow};
 
-finding!("worker-stuck", "a worker claims nothing", Warn, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "worker-stuck",
+    title: "a worker claims nothing",
+    fires_when: "jobs are waiting, and a worker that still sends heartbeats has missed its fallback scan. \
+        pgwake assumes your `[worker] fallback` interval for every worker, so one that scans less \
+        often can raise a false alert",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::By(|clues| clues.quiet_for(clues.waited_s())),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::Suspect,
+    may_be_lockout: false,
+}
 
 /// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.
 const REPORT: f64 = 10.0;

@@ -1,9 +1,21 @@
 //! Every worker has used up its budget and waits for the next period.
 
-use super::{Facts, Judged, Lasts, finding};
+use super::{Facts, Judged, finding};
 use crate::model::BudgetState;
 
-finding!("workers-throttled", "throttled by budget", Warn, Lasts::Fact, needs_waiting: true);
+finding! {
+    name: "workers-throttled",
+    title: "throttled by budget",
+    fires_when: "jobs wait, because all workers have used up their budget and the database is under load",
+    gauge: Gauge::None,
+    level: Level::Warn,
+    lasts: Lasts::Fact,
+    began: Began::WhenFirstSeen,
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::Cause,
+    may_be_lockout: false,
+}
 
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(workers) = facts.workers() else { return Judged::unread(&facts.sample.workers) };

@@ -5,25 +5,18 @@ use ratatui::layout::Rect;
 
 use super::reading::{ReadingText, format_reading, whole_seconds};
 use crate::config::Thresholds;
-use crate::diagnosis::figures::{Figure, Unit};
-use crate::diagnosis::{Level, Range, Verdict, find};
+use crate::diagnosis::figures::{CLAIM_SUCCESS, Figure, OLDEST, QUEUE_USAGE, RECOVERY, Unit};
+use crate::diagnosis::{FINDINGS, Level, Range, Verdict};
 use crate::model::{Reading, Trouble};
 use crate::text::{age, count, percent};
 use crate::tui::paint::{self, Piece, level_symbol, pieces_width};
 use crate::tui::{Role, Ui};
 
-/// Names of the figures, and of the findings that judge them.
-const VITALS: [(&str, &[&str]); 4] = [
-    ("oldest_ready_job_age", &["oldest-ready"]),
-    ("queue_usage", &["notify-queue-fills", "notify-queue-grows"]),
-    ("claim_success_rate", &["claims-empty", "claims-fail"]),
-    ("reconnect_recovery_seconds", &["reconnect-slow"]),
-];
+const VITALS: [&str; 4] = [OLDEST, QUEUE_USAGE, CLAIM_SUCCESS, RECOVERY];
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let known = VITALS.iter().filter_map(|(name, findings)| Some((Figure::find(name)?, findings)));
-    let mut vitals: Vec<_> =
-        known.map(|(figure, findings)| (level(ui, figure, findings), figure)).collect();
+    let known = VITALS.into_iter().filter_map(Figure::find);
+    let mut vitals: Vec<_> = known.map(|figure| (level(ui, figure), figure)).collect();
     vitals.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let mut pieces = Vec::new();
     // if the line doesn't fit, drop the limits, then shorten each name to two words, and to one
@@ -46,7 +39,7 @@ fn stand_in(ui: Ui<'_>, figure: &Figure, words: usize) -> Option<Vec<Piece>> {
         [ui.piece(format!(" {name} "), Role::Dim), ui.piece(format!("{} ", value.value), value.role)]
     };
     match figure.name {
-        "claim_success_rate" if sample.clients.claims.is_current() => {
+        CLAIM_SUCCESS if sample.clients.claims.is_current() => {
             let claims = &sample.clients.claims;
             let names = match words {
                 1 | 2 => ["claims/s", "jobs/claim"],
@@ -60,7 +53,7 @@ fn stand_in(ui: Ui<'_>, figure: &Figure, words: usize) -> Option<Vec<Piece>> {
             let per_second = format_reading(ui, &claims.map(|claims| claims.per_second), number);
             Some([pair(names[0], per_second), pair(names[1], format_reading(ui, &jobs, number))].concat())
         }
-        "reconnect_recovery_seconds" => {
+        RECOVERY => {
             let number = |n: &i64| count(n.unsigned_abs());
             Some(pair("reconnects", format_reading(ui, &sample.vitals.reconnects, number)).to_vec())
         }
@@ -117,8 +110,8 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
         _ => format!("({word} {}) ", whole_seconds(bound)),
     };
     let name = match (words, figure.name) {
-        (2, "queue_usage") => figure.title,
-        (2, "claim_success_rate") => "claims ok",
+        (2, QUEUE_USAGE) => figure.title,
+        (2, CLAIM_SUCCESS) => "claims ok",
         (1 | 2, _) => figure.title.split(' ').next().unwrap_or_default(),
         _ => figure.title,
     };
@@ -133,8 +126,8 @@ fn describe(ui: Ui<'_>, level: Level, figure: &Figure, has_limit: bool, words: u
 /// Why a figure that was read has no value.
 fn nothing_measured(figure: &Figure) -> &'static str {
     match figure.name {
-        "oldest_ready_job_age" => "no job waits",
-        "claim_success_rate" => "no claims",
+        OLDEST => "no job waits",
+        CLAIM_SUCCESS => "no claims",
         _ => "no reconnects",
     }
 }
@@ -146,14 +139,14 @@ fn limit(figure: &Figure, thresholds: &Thresholds) -> Range {
     warning.unwrap_or_else(|| Range::at_least(thresholds.claim_success * 100.0))
 }
 
-fn level(ui: Ui<'_>, figure: &Figure, findings: &[&str]) -> Level {
+fn level(ui: Ui<'_>, figure: &Figure) -> Level {
     let Some(facts) = ui.app.finding_facts(ui.now).filter(|_| !ui.app.is_stale(ui.now)) else {
         return Level::Unknown;
     };
     let Some(value) = (figure.read)(facts.sample).current().copied() else { return Level::Unknown };
-    let findings = findings.iter().filter_map(|name| find(name));
-    let bad = findings.filter(|(_, finding)| finding.judge(facts).verdict == Verdict::Bad);
+    let findings = FINDINGS.iter().filter(|finding| finding.rates(figure.name));
+    let bad = findings.filter(|finding| finding.judge(facts).verdict == Verdict::Bad);
     // A finding may tolerate a harmless value. Still warn if the value violates the limit shown next to it.
     let is_met = value.is_none_or(|value| !limit(figure, facts.limits).alerts(value));
-    bad.map(|(_, finding)| finding.level).max().unwrap_or(if is_met { Level::Ok } else { Level::Warn })
+    bad.map(|finding| finding.level).max().unwrap_or(if is_met { Level::Ok } else { Level::Warn })
 }
