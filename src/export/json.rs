@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::old_keys::with_old_keys;
+use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
 use crate::model::{
@@ -34,7 +35,6 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
     let found = tracker.diagnose(s);
     let full_in = s.vitals.queue_usage.current().and_then(|u| s.evidence.full_in(*u));
     let properties = server.queues.iter().find(|q| q.name == s.queue);
-    let workers = s.workers_alive();
     let mut out = json!({
         "queue": s.queue,
         "relation": properties.map(|f| &f.relation),
@@ -44,31 +44,25 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "taken_at": s.taken_at,
         "diagnosis": diagnosis(&found),
         "pauses": s.pauses.value(),
-        "ready": reading(&s.counts.ready),
-        "scheduled": reading(&s.counts.scheduled),
-        "running": reading(&s.counts.running),
-        "expired": reading(&s.counts.expired),
-        "failed": reading(&s.counts.failed),
-        "oldest_ready_job_age_seconds": reading(&s.vitals.oldest_ready),
-        "next_scheduled_seconds": reading(&s.next_scheduled),
-        "queue_usage": reading(&s.vitals.queue_usage),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
         "queue_full_in_seconds": full_in,
         "claim_error_rate": reading(&s.vitals.claim_errors),
-        "claim_success_rate": reading(&s.vitals.claim_success),
         "claim_p99_ms": reading(&s.vitals.claim_p99_ms),
-        "reconnect_recovery_seconds": reading(&s.vitals.recovery_p95),
-        "reconnects": reading(&s.vitals.reconnects),
         "fallback_share": reading(&s.vitals.fallback_share),
-        "arrived_per_second": reading(&s.flow.arrived),
-        "done_per_second": reading(&s.flow.done),
         "failed_per_second": reading(&s.flow.failed),
-        "workers_alive": reading(&workers),
         "workers": s.workers.value().map(|rows| rows.iter().map(|w| worker(w, s)).collect::<Vec<_>>()),
         "holders": s.holders.value(),
         "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },
     });
+    for figure in STATUS_FIGURES {
+        out[figure.key] = match figure.kind {
+            Kind::Jobs(read) => reading(read(s)),
+            Kind::Count(read) => reading(&read(s)),
+            Kind::Seconds { read, .. } | Kind::Success(read) => reading(read(s)),
+            Kind::Share(read) | Kind::Rate(read, _) => reading(read(s)),
+        };
+    }
     if !s.library_workers.is_unread() {
         let workers =
             s.library_workers.map(|all| all.iter().map(|w| library_worker(w, s)).collect::<Vec<_>>());

@@ -6,7 +6,7 @@ use std::fmt::Write;
 use chrono::{DateTime, Utc};
 
 use super::log::reconnect_text;
-use crate::diagnosis::series::Curve;
+use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::{FINDINGS, Facts, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, describe_unlisted};
 use crate::text::{age, ago, attempts, count, counted, fit, fit_middle, pad_left, percent, rate};
@@ -44,10 +44,6 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let _ = writeln!(out, "! {cut}");
     }
     for (at, s) in samples.iter().enumerate() {
-        let n = |r: &Reading<u64>| figure(r, |n| r.quality().digits(*n));
-        let seconds = |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "none".to_owned(), age));
-        let share =
-            |r: &Reading<Option<f64>>| figure(r, |v| v.map_or_else(|| "no attempts".to_owned(), percent));
         let found = tracker.diagnose(s);
         let is_guessed = server.queues.iter().any(|queue| queue.name == s.queue && queue.is_guessed);
         let guessed = if is_guessed { " (guessed, watching only)" } else { "" };
@@ -55,34 +51,18 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let _ = writeln!(out, "  {}", found.detail);
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
-        let flow = |r: &Reading<f64>, of| figure(r, |r| rate(tracker.rate(s, of).unwrap_or(*r)));
-        let alive = s.workers_alive();
-        let rows = [
-            ("ready", n(&s.counts.ready), "oldest ready", seconds(&s.vitals.oldest_ready)),
-            ("scheduled", n(&s.counts.scheduled), "next due in", seconds(&s.next_scheduled)),
-            ("running", n(&s.counts.running), "expired", n(&s.counts.expired)),
-            ("failed", n(&s.counts.failed), "workers alive", figure(&alive, |n| count(*n as u64))),
-            (
-                "NOTIFY queue",
-                figure(&s.vitals.queue_usage, |u| percent(*u)),
-                "claim success",
-                share(&s.vitals.claim_success),
-            ),
-            (
-                "recovery p95",
-                figure(&s.vitals.recovery_p95, |v| v.map_or_else(|| "none lately".to_owned(), age)),
-                "reconnects",
-                figure(&s.vitals.reconnects, |n| count(u64::try_from(*n).unwrap_or(0))),
-            ),
-            ("arrived", flow(&s.flow.arrived, Curve::Arrived), "done", flow(&s.flow.done, Curve::Done)),
-        ];
-        for (a, av, b, bv) in rows {
-            let _ = writeln!(out, "  {} {}  {} {bv}", fit(a, 13), fit(&av, 22), fit(b, 13));
+        for line in STATUS_FIGURES.chunks(2) {
+            let Some((last, others)) = line.split_last() else { continue };
+            for it in others {
+                let _ =
+                    write!(out, "  {} {}", fit(it.label, 13), fit(&value_text(it.kind, s, tracker), 22));
+            }
+            let _ = writeln!(out, "  {} {}", fit(last.label, 13), value_text(last.kind, s, tracker));
         }
         let optional = s
             .counts
             .optional()
-            .map(|(state, jobs)| format!("  {} {}", fit(state.word(), 13), fit(&n(jobs), 22)));
+            .map(|(state, jobs)| format!("  {} {}", fit(state.word(), 13), fit(&jobs_text(jobs), 22)));
         let optional: String = optional.collect();
         if !optional.is_empty() {
             let _ = writeln!(out, "{}", optional.trim_end());
@@ -94,6 +74,21 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         list_findings(&mut out, tracker.facts(s), at == 0);
     }
     out
+}
+
+fn jobs_text(jobs: &Reading<u64>) -> String {
+    figure(jobs, |n| jobs.quality().digits(*n))
+}
+
+fn value_text(kind: Kind, s: &Sample, tracker: &Tracker) -> String {
+    match kind {
+        Kind::Jobs(read) => jobs_text(read(s)),
+        Kind::Count(read) => figure(&read(s), |n| count(u64::try_from(*n).unwrap_or(0))),
+        Kind::Seconds { read, none } => figure(read(s), |v| v.map_or_else(|| none.to_owned(), age)),
+        Kind::Share(read) => figure(read(s), |share| percent(*share)),
+        Kind::Success(read) => figure(read(s), |v| v.map_or_else(|| "no attempts".to_owned(), percent)),
+        Kind::Rate(read, curve) => figure(read(s), |last| rate(tracker.rate(s, curve).unwrap_or(*last))),
+    }
 }
 
 /// Lists what stands in for claim success if workers don't report, and the newest reconnects.

@@ -11,6 +11,11 @@ pub struct Family {
     pub labels: &'static [&'static str],
     pub help: &'static str,
     pub(super) value: Value,
+    /// An earlier name of a gauge. It's exported too, for alert rules that use it.
+    pub(super) old_name: Option<&'static str>,
+    /// Whether it's the same for all databases of a server.
+    pub(super) is_of_server: bool,
+    pub(super) is_in_fleet: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -30,6 +35,19 @@ impl Family {
         Self { value: Value::Backlog(value), ..self }
     }
 
+    const fn formerly(self, name: &'static str) -> Self {
+        Self { old_name: Some(name), ..self }
+    }
+
+    const fn of_server(self) -> Self {
+        Self { is_of_server: true, ..self }
+    }
+
+    /// For a metric that needs the list of sessions, which a fleet reads only in part.
+    const fn not_in_fleet(self) -> Self {
+        Self { is_in_fleet: false, ..self }
+    }
+
     /// The Prometheus metric type. Counters start at 0 when the exporter starts, and only grow.
     pub fn kind(&self) -> &'static str {
         if self.name.ends_with("_total") { "counter" } else { "gauge" }
@@ -37,7 +55,15 @@ impl Family {
 }
 
 const fn metric(name: &'static str, labels: &'static [&'static str], help: &'static str) -> Family {
-    Family { name, labels, help, value: Value::Other }
+    Family {
+        name,
+        labels,
+        help,
+        value: Value::Other,
+        old_name: None,
+        is_of_server: false,
+        is_in_fleet: true,
+    }
 }
 
 fn flat(reading: &Reading<Option<f64>>) -> Option<f64> {
@@ -77,22 +103,35 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_connection_losses_total", NONE, "How often the connection to the database was lost since this exporter started."),
     metric("pgwake_listener_up", NONE, "1 while this exporter can receive wake-ups, 0 while its LISTEN connection is lost. Missing if no queue has a channel."),
     metric("pgwake_wakeups_total", &["channel"], "Wake-ups that reached this exporter. One wake-up can stand for many jobs."),
-    metric("pgwake_server_info", &["version", "role"], "Always 1. The labels are the server's version and its role, primary or standby."),
+    metric("pgwake_server_info", &["version", "role"], "Always 1. The labels are the server's version and its role, primary or standby.")
+        .of_server(),
     metric("pgwake_queues_unlisted", NONE, "Queues that aren't read, because the list is cut at 1,000 queues of each kind."),
     metric("pgwake_pass_duration_seconds", NONE, "How long the server worked on the newest sample.").with_value(|s| Some(s.cost.pass_ms / 1e3)),
     metric("pgwake_pass_interval_seconds", NONE, "Pause between two samples. It gets longer when samples cost too much.").with_value(|s| Some(s.cost.effective_ms as f64 / 1e3)),
-    metric("pgwake_connections", NONE, "Client connections of the server.").with_value(|s| s.connections.current().map(|(used, _)| *used as f64)),
-    metric("pgwake_connections_max", NONE, "max_connections of the server.").with_value(|s| s.connections.current().map(|(_, most)| *most as f64)),
-    metric("pgwake_hidden_sessions", NONE, "Sessions that this role may not see. Whatever they do is in no other metric.").with_value(|s| s.evidence.hidden.current().map(|h| h.sessions as f64)),
-    metric("pgwake_notification_queue_usage_ratio", NONE, "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail.").with_value(|s| s.vitals.queue_usage.current().copied()),
-    metric("pgwake_notification_queue_full_in_seconds", NONE, "Time until the notification queue is full, if it keeps growing like now. Missing while it doesn't grow.").with_value(|s| s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage))),
-    metric("pgwake_notify_lock_waiters", NONE, "Transactions that notified and wait to commit, because the server lets them commit one at a time.").with_value(|s| s.notify_lock.current().map(|l| l.waiters as f64)),
-    metric("pgwake_notify_lock_longest_wait_seconds", NONE, "The longest of these waits, or 0.").with_value(|s| s.notify_lock.current().and_then(|l| if l.waiters == 0 { Some(0.0) } else { l.longest })),
-    metric("pgwake_blocked_sessions", NONE, "Sessions that wait for a lock.").with_value(|s| marked(s, SessionMark::Blocked).map(|n| n as f64)),
-    metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").with_value(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || is_cut(s))),
-    metric("pgwake_longest_transaction_seconds", NONE, "Age of the longest transaction of a client that this role may see, or 0.").with_value(|s| s.evidence.longest_transaction.current().map(|longest| longest.unwrap_or(0.0))),
-    metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").with_value(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64)),
-    metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0)))),
+    metric("pgwake_connections", NONE, "Client connections of the server.").with_value(|s| s.connections.current().map(|(used, _)| *used as f64))
+        .of_server(),
+    metric("pgwake_connections_max", NONE, "max_connections of the server.").with_value(|s| s.connections.current().map(|(_, most)| *most as f64))
+        .of_server(),
+    metric("pgwake_hidden_sessions", NONE, "Sessions that this role may not see. Whatever they do is in no other metric.").with_value(|s| s.evidence.hidden.current().map(|h| h.sessions as f64))
+        .of_server(),
+    metric("pgwake_notification_queue_usage_ratio", NONE, "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail.").with_value(|s| s.vitals.queue_usage.current().copied())
+        .of_server(),
+    metric("pgwake_notification_queue_full_in_seconds", NONE, "Time until the notification queue is full, if it keeps growing like now. Missing while it doesn't grow.").with_value(|s| s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage)))
+        .of_server(),
+    metric("pgwake_notify_lock_waiters", NONE, "Transactions that notified and wait to commit, because the server lets them commit one at a time.").with_value(|s| s.notify_lock.current().map(|l| l.waiters as f64))
+        .of_server(),
+    metric("pgwake_notify_lock_longest_wait_seconds", NONE, "The longest of these waits, or 0.").with_value(|s| s.notify_lock.current().and_then(|l| if l.waiters == 0 { Some(0.0) } else { l.longest }))
+        .of_server(),
+    metric("pgwake_blocked_sessions", NONE, "Sessions that wait for a lock.").with_value(|s| marked(s, SessionMark::Blocked).map(|n| n as f64))
+        .not_in_fleet(),
+    metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").with_value(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || is_cut(s)))
+        .not_in_fleet(),
+    metric("pgwake_longest_transaction_seconds", NONE, "Age of the longest transaction of a client that this role may see, or 0.").with_value(|s| s.evidence.longest_transaction.current().map(|longest| longest.unwrap_or(0.0)))
+        .of_server(),
+    metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").with_value(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64))
+        .not_in_fleet(),
+    metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0))))
+        .not_in_fleet(),
     metric("pgwake_standby_behind_seconds", NONE, "On a standby: how far its data is behind the primary.").with_value(|s| s.evidence.behind.current().copied()),
     metric("pgwake_oldest_snapshot_transactions", NONE, "Age, in transactions, of the oldest snapshot, prepared transaction, replication slot or standby. Vacuum can't remove younger dead rows.").of_backlog(|b| Some(b.vacuum_blockers.current()?.iter().filter_map(|p| p.xids).max().unwrap_or(0) as f64)),
     metric("pgwake_prepared_transactions", NONE, "Prepared transactions that were neither committed nor rolled back.").of_backlog(|b| blockers(b, VacuumBlockerKind::Prepared).map(|all| all.count() as f64)),
@@ -105,7 +144,8 @@ pub static FAMILIES: &[Family] = &[
         the count stopped at its limit, or row security hides rows."),
     metric("pgwake_expired_leases", QUEUE, "Running jobs whose lease has expired."),
     metric("pgwake_expired_leases_capped", QUEUE, "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
-    metric("pgwake_oldest_ready_job_age_seconds", QUEUE, "Age of the oldest ready job, or 0 if none is ready.").with_value(|s| s.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0))),
+    metric("pgwake_oldest_ready_job_age_seconds", QUEUE, "Age of the oldest ready job, or 0 if none is ready.").with_value(|s| s.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0)))
+        .formerly("pgwake_oldest_ready_seconds"),
     metric("pgwake_oldest_ready_job_age_capped", QUEUE,
         "1 if a job may be older than pgwake_oldest_ready_job_age_seconds says, because that is a lower bound or an estimate.")
         .with_value(|s| s.vitals.oldest_ready.current().and(flag(s.vitals.oldest_ready.exact_value().is_none()))),
@@ -120,7 +160,8 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_workers_waiting_for_budget", QUEUE, "Workers that have used up their budget of jobs and wait for the next period.").with_value(|s| Some(alive(s)?.filter(|w| w.budget == BudgetState::Waiting).count() as f64)),
     metric("pgwake_holders", QUEUE, "Workers that hold a lease, among the leases that were read.").with_value(|s| s.holders.current().map(|h| h.len() as f64)),
     metric("pgwake_claim_error_ratio", QUEUE, "Share of claims in the last minute that the server refused. Missing without claims.").with_value(|s| flat(&s.vitals.claim_errors)),
-    metric("pgwake_claim_success_rate", QUEUE, "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.").with_value(|s| flat(&s.vitals.claim_success)),
+    metric("pgwake_claim_success_rate", QUEUE, "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.").with_value(|s| flat(&s.vitals.claim_success))
+        .formerly("pgwake_claim_success_ratio"),
     metric("pgwake_claims_per_second", QUEUE,
         "Claims per second of workers that don't report, from pg_stat_statements.")
         .with_value(|s| Some(s.clients.claims.current()?.per_second)),
@@ -130,7 +171,8 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_claim_p99_seconds", QUEUE, "How long the statement that claims jobs takes, p99 of the slowest worker.").with_value(|s| flat(&s.vitals.claim_p99_ms).map(|ms| ms / 1e3)),
     metric("pgwake_reconnect_recovery_seconds", QUEUE,
         "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute.")
-        .with_value(|s| flat(&s.vitals.recovery_p95)),
+        .with_value(|s| flat(&s.vitals.recovery_p95))
+        .formerly("pgwake_recovery_p95_seconds"),
     metric("pgwake_fallback_ratio", QUEUE, "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs.").with_value(|s| flat(&s.vitals.fallback_share)),
     metric("pgwake_worker_jobs_total", &["queue", "outcome"], "Jobs by outcome, as reported by workers since this exporter started. Missing until reports can be read."),
     metric("pgwake_worker_claims_total", &["queue", "outcome"], "Claims by outcome, as reported by workers since this exporter started. Missing until reports can be read."),

@@ -9,34 +9,6 @@ use super::{Exporter, QueueData};
 use crate::diagnosis::{Phase, is_of_all_databases, is_server_wide};
 use crate::model::{Backlog, COMMIT, Quality, Reading, Sample, ScanReason, VERSION};
 
-/// Metrics that are also exported under an earlier name, for alert rules that use it.
-const OLD_NAMES: [(&str, &str); 3] = [
-    ("pgwake_oldest_ready_job_age_seconds", "pgwake_oldest_ready_seconds"),
-    ("pgwake_claim_success_rate", "pgwake_claim_success_ratio"),
-    ("pgwake_reconnect_recovery_seconds", "pgwake_recovery_p95_seconds"),
-];
-
-/// Metrics that are the same for all databases of a server.
-const OF_SERVER: [&str; 9] = [
-    "pgwake_server_info",
-    "pgwake_connections",
-    "pgwake_connections_max",
-    "pgwake_hidden_sessions",
-    "pgwake_longest_transaction_seconds",
-    "pgwake_notification_queue_usage_ratio",
-    "pgwake_notification_queue_full_in_seconds",
-    "pgwake_notify_lock_waiters",
-    "pgwake_notify_lock_longest_wait_seconds",
-];
-
-/// Metrics that need the list of sessions, which a fleet reads only in part.
-const OF_SESSIONS: [&str; 4] = [
-    "pgwake_blocked_sessions",
-    "pgwake_blocked_sessions_capped",
-    "pgwake_long_transactions",
-    "pgwake_long_transactions_capped",
-];
-
 /// The member of a fleet that metrics come from.
 pub(super) struct Source {
     pub target: String,
@@ -66,22 +38,23 @@ impl Page {
 
     /// Adds a metric if its value is known. `labels` are the label values, in the order of `Family::labels`.
     fn put(&mut self, name: &str, labels: &[&str], value: impl Into<Option<f64>>) {
-        self.put_of(OF_SERVER.contains(&name), name, labels, value.into());
+        let is_of_server = family(name).is_some_and(|family| family.is_of_server);
+        self.put_of(is_of_server, name, labels, value.into());
     }
 
     /// In a fleet, a metric of the server has no label `target`, and comes from one of its members.
     fn put_of(&mut self, is_of_server: bool, name: &str, labels: &[&str], value: Option<f64>) {
         let Some(value) = value else { return };
-        let place = match &self.source {
-            None => Vec::new(),
-            Some(_) if OF_SESSIONS.contains(&name) => return,
-            Some(source) if is_of_server && !source.is_first_of_server => return,
-            Some(source) if is_of_server => vec![("server", source.server.as_str())],
-            Some(source) => vec![("target", source.target.as_str()), ("server", source.server.as_str())],
-        };
         let Some(family) = family(name).filter(|f| f.labels.len() == labels.len()) else {
             debug_assert!(false, "{name} is not in the table with {} labels", labels.len());
             return;
+        };
+        let place = match &self.source {
+            None => Vec::new(),
+            Some(_) if !family.is_in_fleet => return,
+            Some(source) if is_of_server && !source.is_first_of_server => return,
+            Some(source) if is_of_server => vec![("server", source.server.as_str())],
+            Some(source) => vec![("target", source.target.as_str()), ("server", source.server.as_str())],
         };
         let escaped = |v: &str| v.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
         let pairs = || family.labels.iter().copied().zip(labels.iter().copied());
@@ -125,7 +98,9 @@ impl Page {
             let lines = self.lines.get(f.name)?;
             Some(format!("# HELP {0} {1}\n# TYPE {0} {2}\n{lines}", f.name, f.help, f.kind()))
         });
-        let old = OLD_NAMES.iter().filter_map(|(name, old)| {
+        let old = FAMILIES.iter().filter_map(|family| {
+            let name = family.name;
+            let old = family.old_name?;
             let lines = self.lines.get(name)?.lines().map(|line| line.replacen(name, old, 1) + "\n");
             Some(format!(
                 "# HELP {old} The same as {name}.\n# TYPE {old} gauge\n{}",
