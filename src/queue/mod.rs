@@ -1,127 +1,62 @@
-//! Reads and changes the tables that hold jobs. All SQL on them is here.
+//! Reads and changes the tables that hold jobs. All SQL on them is here. Times are compared by the server's clock only.
 //!
-//! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
-//! changed. Times are compared by the server's clock only. Handlers never run inside one of these transactions.
+//! Each folder has one job, and its `mod.rs` lists what it offers. `ARCHITECTURE.md` says which may use which.
 
-mod activity;
-mod activity_plan;
-mod attempts;
-mod audit_trail;
-mod catalog_stamp;
-mod causes;
-mod check_plans;
-mod claim;
-mod claim_index;
-mod complete;
-mod detect;
-mod enqueue;
-mod evidence;
-mod explain;
+mod act;
+mod discover;
 mod faults;
-mod finish;
-mod history;
-mod inspect;
-mod job_actions;
-mod job_log;
-mod last_hour;
-mod later_types;
-mod lease_summary;
-mod library_workers;
-mod listing;
-mod lost_claims;
-mod migrate;
-mod missing_indexes;
-mod old_jobs;
-mod open;
-mod other_states;
-mod page_reads;
-mod partner;
-mod pauses;
-mod places;
-mod postponed;
+mod mark;
+mod observe;
+mod own_schema;
+mod plans;
 pub mod profile;
-mod prune;
-mod read;
-mod rebuild;
-mod recognize;
-mod releases;
-mod scans;
-mod scratch;
-mod shape;
+mod schema;
 mod sql;
-mod unclaimable;
-mod vocabulary;
-mod worker_history;
-mod worker_steps;
-mod workers;
-mod zone;
+mod work;
 
 use std::sync::Arc;
 
-pub(crate) use activity_plan::ActivityPlan;
-pub(crate) use audit_trail::AuditTrail;
-pub(crate) use catalog_stamp::CatalogStamp;
 #[doc(hidden)]
-pub use check_plans::CheckedStatement;
-pub use claim::Job;
+pub use act::{Audit, Change, Changed, Outcomes};
+pub(crate) use act::{Exceptions, by_case};
+pub(crate) use discover::{
+    Candidates, CatalogStamp, Draft, Found, LeaseDoubt, Listing, SECOND_LOOK, find_mistakes, find_queues,
+    list_queues, open_named, release_warnings, skipped_tables, unsupported_releases,
+};
 #[doc(hidden)]
-pub use claim::{Claim, ClaimRequest, JobFilter, Mark, NextDue, compare_ids};
-#[doc(hidden)]
-pub use detect::open_all;
-pub(crate) use detect::{Found, find_queues, list_queues, open_named, skipped_tables};
-#[doc(hidden)]
-pub use enqueue::NewJob;
+pub use discover::{CheckedStatement, open_all, read_table_shape};
+pub use discover::{Problem, QueueError};
 #[doc(hidden)]
 pub use faults::*;
 #[doc(hidden)]
-pub use finish::{Failure, Finished, Giveback};
-pub(crate) use history::{HistoryPoint, HistoryWatch};
-#[doc(hidden)]
-pub use job_actions::{Audit, Change, Changed, Outcomes};
-pub(crate) use job_actions::{Exceptions, by_case};
-pub(crate) use lease_summary::LeaseSummary;
-pub(crate) use listing::Listing;
-#[doc(hidden)]
-pub use lost_claims::LostClaim;
-#[doc(hidden)]
-pub use migrate::{
-    Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
-    schema_version,
+pub use mark::Mark;
+pub(crate) use observe::{
+    ActivityPlan, AuditTrail, Bucket, Extent, HistoryPoint, HistoryWatch, LeaseSummary, PageTally, Places,
+    Scan, StatePlaces, WorkerPast, read_pasts,
 };
-pub(crate) use migrate::{OpenFunctions, Recognized};
 #[doc(hidden)]
-pub use missing_indexes::{MissingFigures, Part};
-pub use open::{Problem, QueueError};
-pub(crate) use page_reads::{Bucket, Extent, PageTally};
+pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 #[doc(hidden)]
-pub use pauses::Claimable;
-pub(crate) use places::{Places, StatePlaces};
+pub use plans::{MissingFigures, Part};
 #[doc(hidden)]
-pub use prune::Pruned;
+pub use schema::{
+    Migrated, ROLES, create_queue, migrate, migration_blockers, migration_script, migrations,
+    newest_version, schema_version,
+};
+pub(crate) use schema::{OpenFunctions, Recognized};
+pub use work::Job;
 #[doc(hidden)]
-pub use read::CappedCounts;
-#[doc(hidden)]
-pub use recognize::read_table_shape;
-pub(crate) use recognize::{Candidates, Draft, find_mistakes};
-pub(crate) use releases::{release_warnings, unsupported_releases};
-pub(crate) use scans::Scan;
-#[doc(hidden)]
-pub use scratch::{Tally, mark_scratch};
-pub(crate) use worker_history::{NumberedOutage, WorkerPast, read_pasts, write_reconnects};
-#[doc(hidden)]
-pub use worker_steps::{ServerClock, StepReader, ask_for_watchers, watch_workers, write_steps};
-#[doc(hidden)]
-pub use workers::{Load, delete_worker, has_workers, read_load, server_now, upsert_worker, workers};
-pub(crate) use zone::{LeaseDoubt, SECOND_LOOK};
+pub use work::{
+    Claim, ClaimRequest, Failure, Finished, Giveback, JobFilter, Load, LostClaim, NewJob, NextDue, Pruned,
+    ServerClock, Tally, ask_for_watchers, compare_ids, delete_worker, has_workers, mark_scratch, read_load,
+    upsert_worker, write_steps,
+};
+pub(crate) use work::{NumberedOutage, write_reconnects};
 
 use crate::model::QueueFacts;
 use crate::postgres::Param;
 use crate::text::clean;
 use profile::{Library, Profile};
-
-/// SQL that creates one role for watching queues and one for acting on them, each with as few rights as possible.
-#[doc(hidden)]
-pub const ROLES: &str = include_str!("roles.sql");
 
 /// Number of queues whose statements are sent at once. A statement's time limit includes the wait for those before it.
 pub(crate) const BATCH: usize = 64;
@@ -172,12 +107,12 @@ struct Inner {
     /// False for a view or a foreign table.
     has_pages: bool,
     types: sql::Types,
-    completed: complete::Completed,
+    completed: discover::Completed,
     /// The sequence behind the id column.
     sequence: Option<String>,
     missing: MissingFigures,
-    refused: unclaimable::Refused,
-    postponed: postponed::Postponed,
+    refused: work::Refused,
+    postponed: work::Postponed,
 }
 
 #[doc(hidden)]

@@ -1,7 +1,7 @@
 //! The note in a job's error that says who gave it up, and why. In a table without a state for cancelled jobs, it's what
 //! tells such a job from one that failed by itself.
 
-use crate::queue::shape::Column;
+use super::shape::Column;
 
 const START: &str = "given up by ";
 /// The note's text. $6 operator, $7 reason.

@@ -6,8 +6,8 @@ use std::fmt::Write;
 use serde::{Deserialize, Deserializer};
 
 use super::Profile;
+use super::vocabulary::usual_words;
 use crate::model::{Fencing, JobState, text_enum};
-use crate::queue::vocabulary::usual_words;
 use crate::text::clean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

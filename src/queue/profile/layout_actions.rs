@@ -5,9 +5,9 @@ use super::give_up_note::GiveUpNote;
 use super::layout::{AttemptsCount, Role};
 use super::layout_sql::LayoutSql;
 use super::library::Library;
+use super::shape::{Column, Kind};
 use super::{ActionSql, OutcomeRule, SkipRule};
 use crate::model::JobState;
-use crate::queue::shape::{Column, Kind};
 use crate::text::{clean, quote_ident, quote_literal};
 
 /// Upper bound for raising `max_attempts`, just below the maximum of a smallint.

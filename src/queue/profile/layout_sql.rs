@@ -6,8 +6,8 @@ use super::JOB_ID;
 use super::creation::records_creation;
 use super::layout::{Clock, Layout, Role, STATES};
 use super::library::{JobSql, LeaseSql, Library, NO_TIME, RowSource, UnknownTimes};
+use super::shape::{Column, Kind, Shape};
 use crate::model::{JobState, Trouble};
-use crate::queue::shape::{Column, Kind, Shape};
 use crate::text::{clean, quote_ident, quote_literal};
 
 /// The clock of each column that holds times.

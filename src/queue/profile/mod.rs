@@ -21,7 +21,9 @@ mod only_if;
 mod parse;
 mod partner;
 mod sections;
+mod shape;
 mod template;
+mod vocabulary;
 
 use std::time::Duration;
 
@@ -50,7 +52,12 @@ pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use partner::{FoundPartner, Partner};
 pub(in crate::queue) use sections::{BlockedSql, HistorySql};
+pub(super) use shape::{COLUMNS, Code, Column, Kind, Shape, literals};
 pub(in crate::queue) use template::JOB_ID;
+pub(super) use vocabulary::{
+    HAVE_USUAL_WORDS, is_set_by_people, means_dead, means_later, means_retry, rank, spell_like, squash,
+    usual_state,
+};
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]

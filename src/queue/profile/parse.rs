@@ -3,11 +3,11 @@
 use std::mem::take;
 use std::path::Path;
 
+use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
     AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, builtin,
 };
 use crate::model::{Fencing, JobState};
-use crate::queue::vocabulary::HAVE_USUAL_WORDS;
 use crate::text::{channel_problem, clean, did_you_mean};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

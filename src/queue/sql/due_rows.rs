@@ -3,15 +3,15 @@
 use super::Builder;
 
 /// Largest payload that is sent with the claim, in bytes. Larger ones are fetched when the job starts.
-pub(super) const MAX_INLINE_PAYLOAD: u32 = 65_536;
+pub(in crate::queue) const MAX_INLINE_PAYLOAD: u32 = 65_536;
 
 /// Maximum number of expired leases that a claim considers, earliest expiry first.
 const MAX_EXPIRED: u32 = 1_000;
 
-pub(super) const DUE_NOW: &str = "<= now()";
+pub(in crate::queue) const DUE_NOW: &str = "<= now()";
 
 /// The parameters of a statement, and how it reads its rows.
-pub(super) struct Params {
+pub(in crate::queue) struct Params {
     pub limit: &'static str,
     /// Skip jobs that were due before this time, in seconds since 1970.
     pub mark: &'static str,
@@ -28,20 +28,20 @@ pub(super) struct Params {
 
 /// The meaning of [`Params::types`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Listed {
+pub(in crate::queue) enum Listed {
     AllBut,
     Only,
 }
 
 /// Selects of `columns`, which must include `id` and `due`.
-pub(super) struct Rows<'a> {
+pub(in crate::queue) struct Rows<'a> {
     b: &'a Builder<'a>,
     columns: &'a str,
     at: &'a Params,
 }
 
 /// Indents all lines but the first. Line breaks in quoted names and literals are left alone.
-pub(super) fn nested(sql: &str, spaces: usize) -> String {
+pub(in crate::queue) fn nested(sql: &str, spaces: usize) -> String {
     let (mut out, mut quote) = (String::new(), None);
     for c in sql.trim_end().chars() {
         out.push(c);
@@ -55,14 +55,17 @@ pub(super) fn nested(sql: &str, spaces: usize) -> String {
     out
 }
 
+pub(in crate::queue) const PICK: Params =
+    Params { limit: "$1", mark: "$2", ids: "$3", types: "$4", small: "$5", until: DUE_NOW, lock: "" };
+
 impl Builder<'_> {
-    pub(super) fn rows<'a>(&'a self, columns: &'a str, at: &'a Params) -> Rows<'a> {
+    pub(in crate::queue) fn rows<'a>(&'a self, columns: &'a str, at: &'a Params) -> Rows<'a> {
         Rows { b: self, columns, at }
     }
 
     /// Whether the payload's stored size is small enough for the claim to read it. A compressed payload can still turn
     /// out too large as text.
-    pub(super) fn is_stored_small(&self) -> String {
+    pub(in crate::queue) fn is_stored_small(&self) -> String {
         let payload = self.p.columns.payload.as_ref();
         payload.map_or_else(
             || "true".to_owned(),
@@ -73,7 +76,7 @@ impl Builder<'_> {
 
 impl Rows<'_> {
     /// Waiting jobs, and those whose lease expired.
-    pub(super) fn due(&self, types: Listed) -> String {
+    pub(in crate::queue) fn due(&self, types: Listed) -> String {
         let p = self.b.p;
         if types == Listed::AllBut && !p.has_index_per_state() {
             return self.waiting(types);
@@ -83,7 +86,7 @@ impl Rows<'_> {
             format!("\n  union all select e.* from (\n    {}\n  ) e", nested(&expired, 4))
         };
         format!(
-            include_str!("claim/ready_and_expired.sql"),
+            include_str!("due_rows/ready_and_expired.sql"),
             ready = nested(&self.waiting(types), 2),
             expired = expired.map(add).unwrap_or_default(),
             limit = self.at.limit,
@@ -94,11 +97,11 @@ impl Rows<'_> {
     ///
     /// Each wanted type is looked up separately, so that an index on type and due time finds a rare type no matter how
     /// many other jobs are ahead.
-    pub(super) fn waiting(&self, types: Listed) -> String {
+    pub(in crate::queue) fn waiting(&self, types: Listed) -> String {
         match types {
             Listed::AllBut => self.by_due_time(&self.since_mark(), &self.filter(types)),
             Listed::Only => format!(
-                include_str!("claim/ready_of_types.sql"),
+                include_str!("due_rows/ready_of_types.sql"),
                 types = self.at.types,
                 ready_of_type = nested(&self.ready_of_type(&self.not_skipped("")), 2),
                 limit = self.at.limit,
@@ -107,14 +110,14 @@ impl Rows<'_> {
     }
 
     /// Waiting jobs that became due at exactly the times in [`Params::mark`], which is an array here.
-    pub(super) fn waiting_at(&self, types: Listed) -> String {
+    pub(in crate::queue) fn waiting_at(&self, types: Listed) -> String {
         let times =
             format!("= any (array(select to_timestamp(s) from unnest({}::float8[]) s))", self.at.mark);
         self.by_due_time(&times, &self.filter(types))
     }
 
     /// The job whose id is in [`Params::ids`], if it's due.
-    pub(super) fn by_id(&self) -> String {
+    pub(in crate::queue) fn by_id(&self) -> String {
         let p = self.b.p;
         let is_it = format!(" and {} = {}::text::{}", p.id(), self.at.ids, self.b.types.id);
         self.in_order(&p.live(), &p.due(), &self.since_mark(), &is_it)
@@ -124,11 +127,11 @@ impl Rows<'_> {
     ///
     /// The row comparison forces the planner to use the index on type and due time. With `job_type = …`, it would pick
     /// the index on due time alone, because it expects every type to be frequent.
-    pub(super) fn ready_of_type(&self, filter: &str) -> String {
+    pub(in crate::queue) fn ready_of_type(&self, filter: &str) -> String {
         let (p, at) = (self.b.p, self.at);
         let (compare, last) = at.until.split_once(' ').unwrap_or_default();
         format!(
-            include_str!("claim/ready_of_type.sql"),
+            include_str!("due_rows/ready_of_type.sql"),
             columns = self.columns,
             table = p.relation(),
             ready = p.is_ready(),
@@ -163,7 +166,7 @@ impl Rows<'_> {
     fn expired_in_place(&self, until: &str, filter: &str) -> String {
         let (p, at) = (self.b.p, self.at);
         format!(
-            include_str!("claim/expired_in_place.sql"),
+            include_str!("due_rows/expired_in_place.sql"),
             columns = self.columns,
             table = p.relation(),
             id = p.id(),
@@ -192,7 +195,7 @@ impl Rows<'_> {
 
     fn in_order(&self, state: &str, due: &str, since: &str, filter: &str) -> String {
         format!(
-            include_str!("claim/rows_in_order.sql"),
+            include_str!("due_rows/rows_in_order.sql"),
             columns = self.columns,
             table = self.b.p.relation(),
             state = state,

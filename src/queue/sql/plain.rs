@@ -4,8 +4,6 @@
 use std::collections::BTreeMap;
 
 use super::Builder;
-use super::due_rows::{DUE_NOW, Listed, Params, nested};
-use super::library::lockers_of;
 use crate::model::JobState;
 use crate::queue::profile::{JOB_ID, JobSql, LeaseSql, Library, RowSource};
 use crate::text::{quote_ident, quote_literal};
@@ -108,41 +106,5 @@ impl Builder<'_> {
         let error = c.last_error.as_ref().filter(|_| counts_claims)?;
         let attempts = self.types.whole(p, c.attempts.as_ref());
         Some(format!("case when {} is null then {attempts} - 1 end", p.t(error)))
-    }
-
-    /// Finds the transactions that have locked the first due jobs. $1 row limit, $2 mark. `pg_locks` doesn't list row
-    /// locks, but a locked row has the locker's transaction id as its xmax, and each transaction holds a lock on its
-    /// own id. For a prepared transaction, that lock has no backend.
-    pub(super) fn locked_rows(&self) -> String {
-        let p = self.p;
-        let columns = format!("t.xmax as x, {} as id, {} as due", p.id(), p.claim_order());
-        let first =
-            Params { limit: "$1", mark: "$2", ids: "", types: "", small: "", until: DUE_NOW, lock: "" };
-        lockers_of(&format!(
-            "select d.x from ({}) d",
-            nested(&self.rows(&columns, &first).due(Listed::AllBut), 2)
-        ))
-    }
-
-    /// $1 the cap plus one. Counts jobs that no worker will ever claim: without a due time, leased until infinity, or
-    /// scheduled for infinity. Such jobs sort to one end of an index, so they're cheap to find.
-    pub(super) fn inconsistent(&self) -> String {
-        let p = self.p;
-        let (ready, running, run_at) = (p.is_ready(), p.is_running(), p.run_at());
-        let until = p.columns.locked_until.as_ref().map_or(run_at.clone(), |until| p.t(until));
-        let due = if p.keeps_place() { &run_at } else { &until };
-        let count = |condition: String| {
-            format!(
-                "select count(*) from (select 1 from {} t where {condition} limit $1) capped",
-                p.relation()
-            )
-        };
-        format!(
-            "select ({}) + ({}),\n       ({}),\n       ({})",
-            count(format!("{ready} and {run_at} is null")),
-            count(format!("{running} and {due} is null")),
-            count(format!("{running} and {until} = 'infinity'")),
-            count(format!("{ready} and {run_at} = 'infinity'")),
-        )
     }
 }

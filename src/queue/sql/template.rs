@@ -1,7 +1,7 @@
 //! Fills in the placeholders of a statement.
 
 /// Replaces each `{name}`. The values may come from a profile and contain anything, so nothing is replaced in them.
-pub(super) fn fill(template: &str, values: &[(&str, &str)]) -> String {
+pub(in crate::queue) fn fill(template: &str, values: &[(&str, &str)]) -> String {
     let mut filled = String::new();
     let mut rest = template.trim_end();
     while let Some((before, after)) = rest.split_once('{') {

@@ -1,0 +1,281 @@
+//! Statements for changes that a person asks for: release, retry, give up and run now.
+//!
+//! Jobs are identified by ctid and row version. Every update creates a new version, so a job that has changed since it
+//! was shown is never touched.
+
+use crate::model::{JobAction, JobState};
+use crate::queue::plans::MissingFigures;
+use crate::queue::profile::{ActionCase, ActionSql, RowSource};
+use crate::queue::sql::{ID, LibraryBuilder, Statements, Types};
+use crate::text::quote_literal;
+
+/// Identifies one version of a row: partition, ctid, the transaction that wrote it, and the server's start. After a
+/// fail-over or a restore, another job can get the same ctid from a transaction with the same number.
+const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text \
+                       || ' ' || date_part('epoch', pg_postmaster_start_time())::text";
+
+/// The columns of a job for [`crate::model::ShownJob`].
+fn shown_job(id: &str, version: &str) -> String {
+    format!("{id} as id, t.ctid::text as place, {version} as version")
+}
+
+/// Filters jobs by error. `jobs` selects [`shown_job`], error and state. Comparing errors is slow, so at most $1 rows are
+/// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
+///
+/// $4 substring of the error, or null. If $6 names a cause, the last column has the error, for the caller to compare.
+fn choose(types: &Types, jobs: &str) -> String {
+    format!(
+        "select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then {error} end\n\
+         from (\n  select b.*, row_number() over () as n, coalesce(\n    \
+             $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits\n  \
+         from (select * from (\n{jobs}\n  ) j limit $1) b\n) s\nwhere fits or n >= $1",
+        error = types.error_excerpt("s.error")
+    )
+}
+
+/// The index of the first condition that is true, or null.
+fn first_true<'a>(conditions: impl Iterator<Item = &'a String>) -> String {
+    let cases: Vec<String> =
+        conditions.enumerate().map(|(at, sql)| format!("when ({sql}) then {at}")).collect();
+    if cases.is_empty() { "null::int".to_owned() } else { format!("case {} end", cases.join(" ")) }
+}
+
+/// Two columns: the indexes of the first skip rule and the first outcome rule that match the job.
+fn matched_rules(action: &ActionSql) -> String {
+    let skip = first_true(action.skip.iter().map(|rule| &rule.when));
+    let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
+    format!("{skip} as pgwake_skip, {outcome} as pgwake_outcome")
+}
+
+/// Two arrays, with an item for each job in `pgwake_found` that a skip rule or else an outcome rule matches.
+const RULES: &str = "\
+array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
+       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)";
+
+impl LibraryBuilder<'_> {
+    pub(in crate::queue) fn with_actions(
+        &self,
+        others: Statements,
+        missing: &MissingFigures,
+    ) -> Statements {
+        Statements {
+            change: ActionCase::ALL.map(|case| self.change(case)),
+            foresee: ActionCase::ALL.map(|case| self.foresee(case)),
+            matching: ActionCase::ALL.map(|case| self.matching(case, missing)),
+            match_given_up: self.match_given_up(missing),
+            find_to_change: self.find_to_change(),
+            ..others
+        }
+    }
+
+    /// The version includes the lease token, because some libraries keep leases in a separate table, where a new lease
+    /// doesn't change the job's row.
+    fn version(&self) -> String {
+        format!("{VERSION} || ' ' || {}", self.token())
+    }
+
+    /// The CTEs that change the jobs. `freed` returns one row per changed job.
+    fn apply(&self, action: &ActionSql) -> String {
+        match (&action.set, &action.with_list) {
+            (Some(set), _) => format!(
+                "freed as (\n  update {} t set {set}\n  from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part\n  \
+                 returning g.pgwake_id as id\n)",
+                self.p.relation()
+            ),
+            (None, Some(list)) => list.trim().to_owned(),
+            (None, None) => "freed as (select g.pgwake_id as id from target g where false)".to_owned(),
+        }
+    }
+
+    /// A CTE that records the changes in the audit table, if there is one.
+    fn note(&self, case: ActionCase) -> String {
+        let action = case.action();
+        let (has_table, columns, values) = match action {
+            JobAction::Release => (
+                self.types.audit,
+                "releases (operator, how, reason, ledger, job_id, holder, lease_token, locked_until, attempts, was_expired)",
+                "$6, $5, $7, $8, g.pgwake_id, coalesce(g.pgwake_holder, ''), g.pgwake_token, \
+                 coalesce(g.pgwake_until, 'infinity'), \
+                 (case when g.pgwake_attempts between -2147483648 and 2147483647 then g.pgwake_attempts end)::int, \
+                 coalesce(g.pgwake_until <= now(), false)"
+                    .to_owned(),
+            ),
+            _ => (
+                self.types.audit_actions,
+                "actions (operator, action, how, reason, ledger, job_id, job_type, state_was, run_at_was, attempts_was)",
+                format!(
+                    "$6, {}, $5, $7, $8, g.pgwake_id, g.pgwake_kind, {}, g.pgwake_due, g.pgwake_attempts",
+                    quote_literal(action.word()),
+                    quote_literal(case.states().next().map_or("", |state| self.p.word(state))),
+                ),
+            ),
+        };
+        if !has_table {
+            return String::new();
+        }
+        let changed = match self.l.case(case).set {
+            Some(_) => "g.pgwake_id in (select id from freed)",
+            None => "exists (select from freed)",
+        };
+        format!(
+            ", noted as (\n  insert into pgwake.{columns}\n  select {values} from target g where {changed}\n)"
+        )
+    }
+
+    /// Sends one wake-up for each queue in which a job became ready.
+    fn wake(&self, action: JobAction) -> String {
+        let channel = self.l.wake_on.clone().or_else(|| self.p.channel.as_deref().map(quote_literal));
+        // In a library without queue names, each job type may have its own workers.
+        let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
+        let queue = match is_by_type && self.l.manual_wake_payload().is_none() {
+            true => "g.pgwake_kind",
+            false => "g.pgwake_queue",
+        };
+        match (channel, &self.l.wake) {
+            (Some(channel), Some(payload)) if action.wakes() => format!(
+                "woke as (\n  select pg_notify(w.channel, w.payload) from (\n    \
+                   select ({channel})::text as channel, min(({payload})::text) as payload\n    \
+                   from target g where exists (select from freed) and g.pgwake_outcome is null\n    \
+                   group by 1, {queue}\n  ) w where $4::bool\n)",
+            ),
+            _ => "woke as (select 1 where false)".to_owned(),
+        }
+    }
+
+    /// $1 ctids and $2 versions of the jobs, $3 whether to release unexpired leases, $4 whether to send a wake-up. For
+    /// the audit: $5 how, $6 operator, $7 reason, $8 queue. Returns three counts: jobs changed, jobs that were still as
+    /// shown and not locked, and wake-ups sent. [`RULES`] follow.
+    fn change(&self, case: ActionCase) -> String {
+        let (action, sql) = (case.action(), self.l.case(case));
+        let Some(shown) = self.shown_rows(case) else { return String::new() };
+        let also = match action {
+            JobAction::Release => format!(" and ($3::bool or {})", self.is_expired()),
+            _ => String::new(),
+        };
+        format!(
+            "with pgwake_found as materialized (\n  \
+               select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, ({holder})::text as pgwake_holder,\n         \
+                 {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
+                 {rules}\n  \
+               from {shown}{also}\n  for update of t skip locked\n\
+             ), target as materialized (\n  select * from pgwake_found where pgwake_skip is null\n\
+             ), {apply}{note}, {woke}\n\
+             select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),\n       \
+             {RULES}\nwhere {path}",
+            path = self.library_path(),
+            id = self.id(),
+            token = self.token(),
+            holder = self.l.lease.holder,
+            until = self.l.to_timestamptz(&self.l.lease.until),
+            due = self.finite(Some(&self.l.job.run_at)),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            kind = self.kind(),
+            queue = self.queue(),
+            rules = matched_rules(sql),
+            apply = self.apply(sql),
+            note = self.note(case),
+            woke = self.wake(action),
+        )
+    }
+
+    /// $1 ctids and $2 versions of the jobs. Returns [`RULES`], and changes nothing. Empty if the action has no rules.
+    fn foresee(&self, case: ActionCase) -> String {
+        let sql = self.l.case(case);
+        let has_rules = !sql.skip.is_empty() || !sql.outcomes.is_empty();
+        let Some(shown) = self.shown_rows(case).filter(|_| has_rules) else { return String::new() };
+        let rules = matched_rules(sql);
+        format!("with pgwake_found as materialized (\n  select {rules}\n  from {shown}\n)\nselect {RULES}")
+    }
+
+    /// FROM and WHERE for the jobs with ctids $1 and versions $2. `None` if the case isn't offered.
+    ///
+    /// The versions identify the jobs. The ctids only speed up the lookup: they aren't unique across partitions.
+    ///
+    /// The state condition is wrapped in COALESCE so that no partial index matches it. With stale statistics, the
+    /// planner would prefer such an index to a TID scan and read every job in that state.
+    fn shown_rows(&self, case: ActionCase) -> Option<String> {
+        let first = self.l.case_sources(case).next().filter(|_| self.l.case(case).is_offered())?;
+        let conditions: Vec<String> =
+            self.l.case_sources(case).map(|s| format!("({})", s.condition)).collect();
+        let source = RowSource { condition: conditions.join(" or "), ..first.clone() };
+        Some(format!(
+            "{from}\n  where t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])\n    \
+             and coalesce({is}, false)",
+            from = self.from(&source),
+            version = self.version(),
+            is = self.is(&source),
+        ))
+    }
+
+    /// $1 id.
+    fn find_to_change(&self) -> String {
+        let id = self.types.excerpt(&self.id(), ID);
+        let shown = shown_job(&id, &self.version());
+        let relation = self.p.relation();
+        let select = |source: &RowSource| {
+            format!(
+                "(select {shown} from {} where {} limit 1)",
+                self.from(source),
+                self.by_id_in(source, "$1")
+            )
+        };
+        // Some libraries keep the jobs of a state in a table of their own.
+        let sources = JobState::ALL.iter().flat_map(|state| self.l.sources(*state));
+        let others = sources.filter(|source| !self.from(source).contains(&relation));
+        let all: Vec<String> = others.chain([&RowSource::default()]).map(select).collect();
+        format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
+    }
+
+    /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled jobs are found even if they
+    /// can't be retried, because the preview counts them.
+    fn matching(&self, case: ActionCase, missing: &MissingFigures) -> String {
+        if !self.l.case(case).is_offered() && case != ActionCase::RetryCancelled {
+            return String::new();
+        }
+        let also = match (case, &self.l.job.given_up) {
+            (ActionCase::Release, _) => format!(" and ($7::bool or {})", self.is_expired()),
+            (ActionCase::Retry, Some(given_up)) => format!(" and ({given_up}) is not true"),
+            _ => String::new(),
+        };
+        self.matching_where(case, also, missing)
+    }
+
+    /// Finds the failed jobs that a person gave up.
+    fn match_given_up(&self, missing: &MissingFigures) -> String {
+        let given_up = self.l.job.given_up.as_ref().filter(|_| self.l.retry.is_offered());
+        given_up.map_or_else(String::new, |given_up| {
+            self.matching_where(ActionCase::Retry, format!(" and ({given_up})"), missing)
+        })
+    }
+
+    /// $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether unexpired
+    /// leases match. `also` adds conditions.
+    fn matching_where(&self, case: ActionCase, mut also: String, missing: &MissingFigures) -> String {
+        let since = if case == ActionCase::Release { &self.l.lease.until } else { &self.l.job.run_at };
+        let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
+        let only = self.kind_alone();
+        also += &format!(
+            "\n       and ($2::text is null or $2::text in ({kind}, md5({kind}), {only}))\n       \
+             and ($3::text[] is null or ({holder})::text = any ($3::text[]))\n       \
+             and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))"
+        );
+        let select = |state: JobState| {
+            self.select_each(state, "\nunion all\n", |source| {
+                let order = match &source.order {
+                    Some(order) => format!(" order by {order}"),
+                    None => self.order_by(source, state, missing),
+                };
+                format!(
+                    "    (select {shown}, ({error})::text as error, '{word}'::text as state\n     \
+                     from {rows}{also}{order} limit $1)",
+                    word = state.word(),
+                    shown = shown_job(&self.types.excerpt(&self.id(), ID), &self.version()),
+                    error = self.l.job.error.as_deref().unwrap_or("null"),
+                    rows = self.rows(source),
+                )
+            })
+        };
+        let all: Vec<String> = case.states().map(select).filter(|s| !s.is_empty()).collect();
+        if all.is_empty() { String::new() } else { choose(self.types, &all.join("\nunion all\n")) }
+    }
+}

@@ -1,0 +1,150 @@
+//! Checks the plans of the statements that pgwake would run on a queue. EXPLAIN without ANALYZE executes nothing.
+
+use serde_json::Value;
+
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use crate::queue::observe::explain_with_places;
+use crate::queue::plans::{Affordable, flaw, relations, scans, sizes};
+use crate::text::clean_block;
+
+/// Sample ids. Any type of id column accepts one of them.
+const IDS: [&str; 4] =
+    ["'1'", "'00000000-0000-0000-0000-000000000000'", "'a/00000000-0000-0000-0000-000000000000'", "'a/1'"];
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckedStatement {
+    pub name: String,
+    pub sql: String,
+    /// Whether the monitor runs this statement for every sample.
+    pub pass: bool,
+    pub flaw: Option<String>,
+    pub trouble: Option<String>,
+    /// Whether no index finds its rows, however small the table is.
+    pub scans_table: bool,
+    /// Its plan, as EXPLAIN gives it in JSON. Null if it wasn't explained.
+    pub(crate) plan: Value,
+}
+
+/// Type and value of each parameter, `{id}` for an id. `None`: the statement isn't explained.
+fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
+    const ONE: [(&str, &str); 1] = [("text", "{id}")];
+    const TEXT: (&str, &str) = ("text", "'x'");
+    const NULL: (&str, &str) = ("text", "null");
+    const HEAD: (&str, &str) = ("float8", "'-infinity'");
+    Some(match name {
+        "counts" => &[("int8", "10001"), HEAD, HEAD],
+        "oldest_ready" => &[HEAD],
+        "next_scheduled" => &[],
+        "leases" => &[("int8", "1000"), HEAD],
+        "locked_rows" => &[("int8", "20"), HEAD],
+        "inconsistent" => &[("int8", "101")],
+        "running_by_type" | "ready_by_type" | "scheduled_by_type" | "failed_by_type" | "done_by_type"
+        | "cancelled_by_type" | "blocked_by_type" => &[("int8", "10000"), ("int8", "500")],
+        "causes" => &[("int8", "10000")],
+        "jobs" | "search_payloads" => {
+            &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")]
+        }
+        "job" | "job_with_payload" | "find_to_change" => &ONE,
+        "release" | "retry" | "give_up" | "run_now" | "retry_cancelled" | "give_up_blocked" => &[
+            ("text[]", "array['(0,1)']"),
+            ("text[]", "array['1 1']"),
+            ("bool", "false"),
+            ("bool", "false"),
+            TEXT,
+            TEXT,
+            TEXT,
+            TEXT,
+        ],
+        "match_release"
+        | "match_retry"
+        | "match_give_up"
+        | "match_run_now"
+        | "match_retry_cancelled"
+        | "match_give_up_blocked" => &[
+            ("int8", "100000"),
+            NULL,
+            ("text[]", "null"),
+            NULL,
+            ("float8", "null"),
+            NULL,
+            ("bool", "false"),
+        ],
+        _ => return None,
+    })
+}
+
+const PASS: &[&str] = &["counts", "oldest_ready", "next_scheduled", "leases", "locked_rows"];
+
+impl CheckedStatement {
+    /// A line for each node of the plan.
+    pub(crate) fn plan_lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        crate::queue::plans::walk(&self.plan, &mut |node| {
+            let words = ["Node Type", "Index Name", "Relation Name"].map(|key| node[key].as_str());
+            lines.extend(
+                words[0].map(|_| clean_block(&words.into_iter().flatten().collect::<Vec<_>>().join(" "))),
+            );
+        });
+        lines
+    }
+}
+
+impl Queue {
+    /// Explains the queue's statements, except those of workers.
+    ///
+    /// Fails only if the session is lost. A rejected statement is reported in [`CheckedStatement::trouble`].
+    pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
+        let mut out = Vec::new();
+        for (name, sql) in self.statements() {
+            let mut checked = CheckedStatement {
+                sql: clean_block(sql),
+                pass: PASS.contains(&name.as_str()),
+                flaw: None,
+                trouble: None,
+                scans_table: false,
+                plan: Value::Null,
+                name,
+            };
+            match self.explain(session, &checked.name, sql).await {
+                Ok(Some(plan)) => {
+                    let plan = &plan[0]["Plan"];
+                    let most = Affordable::every_second(&self.inner.library);
+                    checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?, most);
+                    checked.plan = plan.clone();
+                    checked.scans_table = scans(plan, &self.profile().table);
+                }
+                Ok(None) => {}
+                Err(e) if e.is_session_lost() => return Err(e),
+                Err(e) => checked.trouble = Some(e.to_string()),
+            }
+            out.push(checked);
+        }
+        Ok(out)
+    }
+
+    /// The indexes that the profile suggests for its figures.
+    pub(crate) fn suggested_indexes(&self) -> impl Iterator<Item = &str> {
+        let library = &self.inner.library;
+        ["ready", "running", "failed"]
+            .into_iter()
+            .filter_map(|figure| library.index_for(figure))
+            .map(String::as_str)
+    }
+
+    async fn explain(&self, session: &Session, name: &str, sql: &str) -> Result<Option<Value>, Error> {
+        let Some(params) = params(name) else { return Ok(None) };
+        let mut last = None;
+        for id in IDS {
+            let params: Vec<(&str, &str)> =
+                params.iter().map(|(of, value)| (*of, if *value == "{id}" { id } else { value })).collect();
+            match explain_with_places(session, sql, &params).await {
+                Ok(plan) => return Ok(Some(plan)),
+                // The id column has a different type, so try the next sample.
+                Err(e) if e.is_about_a_row() => last = Some(e),
+                Err(e) => return Err(e),
+            }
+        }
+        last.map_or(Ok(None), Err)
+    }
+}

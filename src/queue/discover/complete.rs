@@ -1,0 +1,174 @@
+//! Completes the profile of an application's table from the table itself, when its queue is opened.
+
+use super::recognize::{ServerTime, clocks_of, find_channel, name_state_column, settle_clocks};
+use super::zone::{Choice, WatchedColumn, ZoneWatch};
+use crate::model::{JobState, Trouble};
+use crate::postgres::{Error, Purpose, Session};
+use crate::queue::profile::{
+    Clock, JOB_ID, Kind, Layout, LayoutSql, Library, NO_TIME, Profile, Role, Shape, UnknownTimes, identity,
+};
+use crate::text::clean;
+
+/// What opening a queue has found out, beyond the profile.
+#[derive(Clone, Debug, Default)]
+pub(in crate::queue) struct Completed {
+    /// Nothing shows that producers use the profile's default channel.
+    pub is_channel_assumed: bool,
+    /// The table is for any application, and its state column doesn't take the profile's word for ready.
+    pub has_other_words: bool,
+    /// `None` if no figure depends on a time without a zone, or no column can show the zone.
+    pub zone: Option<ZoneWatch>,
+}
+
+/// `has_zoneless_times` says whether the table has a `timestamp` column.
+pub(super) async fn complete(
+    session: &Session,
+    profile: &mut Profile,
+    has_zoneless_times: bool,
+) -> Result<Completed, Error> {
+    let is_simple =
+        |layout: &Layout| !has_zoneless_times && layout.times.is_empty() && !layout.channel_is_default;
+    let needs_shape = match (&profile.library, &profile.layout) {
+        (Some(library), _) => library.job.by_id.is_empty() || library.has_zone(),
+        (None, Some(layout)) => !profile.is_plain() || !is_simple(layout),
+        (None, None) => false,
+    };
+    let shape = if needs_shape { Shape::find(session, &profile.relation()).await? } else { None };
+    let zone = find_zone(session, profile, shape.as_ref()).await?;
+    if let Some(library) = profile.library.as_deref_mut() {
+        complete_sql(library, shape.as_ref());
+        return Ok(Completed { zone, ..Completed::default() });
+    }
+    match shape.zip(profile.layout.as_deref().cloned()) {
+        Some((shape, layout)) => complete_layout(session, profile, &shape, layout).await,
+        None => Ok(Completed::default()),
+    }
+}
+
+async fn complete_layout(
+    session: &Session,
+    profile: &mut Profile,
+    shape: &Shape,
+    mut layout: Layout,
+) -> Result<Completed, Error> {
+    // A worker and a producer use the zone that the profile names, or else their own, as they always have.
+    let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
+    let mut completed = Completed::default();
+    name_state_column(&mut layout, shape);
+    if !layout.states.is_empty() && !layout.has(Role::Status) {
+        let why = format!("{} has no column status or state; name it as columns.status", shape.relation());
+        return Err(Error::NotApplicable(clean(&why)));
+    }
+    if layout.channel_is_default {
+        completed.has_other_words = has_other_words(&layout, shape);
+        match find_channel(session, shape).await?.filter(|_| watches) {
+            Some(channel) => {
+                let default = profile.channel.replace(channel.clone());
+                profile.also.extend(default.filter(|default| *default != channel));
+            }
+            None => completed.is_channel_assumed = true,
+        }
+    }
+    let time = ServerTime::read(session).await?;
+    if !watches {
+        layout.zone.get_or_insert_with(|| time.zone.clone());
+    }
+    let is_open =
+        |(name, clock): (&String, &Clock)| *clock == Clock::Unknown && !layout.times.contains_key(name);
+    let stated = layout.clone();
+    if clocks_of(&layout, shape, &time).iter().any(is_open) {
+        settle_clocks(session, shape, &mut layout).await?;
+    }
+    let clocks = clocks_of(&layout, shape, &time);
+    let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
+    let mut why_unknown = None;
+    if watches && let Some(column) = column_to_watch(sql, &stated) {
+        let watch = ZoneWatch::of_column(session, profile, shape, column, &time.zone).await?;
+        if let Choice::Unknown(why) = &watch.choice {
+            why_unknown = Some(why.clone());
+        }
+        completed.zone = Some(watch);
+    }
+    if !profile.is_plain() || why_unknown.is_some() || clocks.values().any(|clock| *clock != Clock::Native)
+    {
+        let mut library = sql.library();
+        sql.add_actions(&mut library);
+        if let Some(why) = &why_unknown {
+            library.forget_times(why);
+        }
+        (profile.columns, profile.states) = Default::default();
+        profile.library = Some(Box::new(library));
+    }
+    Ok(completed)
+}
+
+fn has_other_words(layout: &Layout, shape: &Shape) -> bool {
+    let Some(status) = layout.column(Role::Status).and_then(|name| shape.column(name)) else {
+        return false;
+    };
+    let is_ready = |word: &String| layout.words(JobState::Ready).contains(word);
+    !status.labels.is_empty() && !status.labels.iter().any(is_ready)
+        || status.default_value().is_some_and(|word| !is_ready(&word))
+}
+
+fn complete_sql(library: &mut Library, shape: Option<&Shape>) {
+    if library.job.run_at == NO_TIME {
+        library
+            .unknown_times
+            .due
+            .get_or_insert(Trouble::NotApplicable("the profile has no job.run_at".to_owned()));
+    }
+    if library.lease.until == NO_TIME {
+        library.unknown_times.lease_end.get_or_insert_with(UnknownTimes::no_lease_end);
+    }
+    match (shape, &mut library.job) {
+        (Some(shape), job) if job.id.is_empty() => (job.id, job.by_id) = identity(shape, &shape.key),
+        (_, job) if job.by_id.is_empty() => job.by_id = format!("({})::text = {JOB_ID}", job.id),
+        _ => {}
+    }
+}
+
+/// Gives a library's profile its zone.
+async fn find_zone(
+    session: &Session,
+    profile: &mut Profile,
+    shape: Option<&Shape>,
+) -> Result<Option<ZoneWatch>, Error> {
+    let Some(library) = profile.library.as_deref().filter(|library| library.has_zone()) else {
+        return Ok(None);
+    };
+    let column = shape.and_then(|shape| shape.column(library.zone_column()?));
+    let mut zone = library.zone.clone().filter(|zone| zone != "server");
+    let mut watch = None;
+    match shape.zip(column) {
+        Some((_, column)) if column.kind == Kind::Timestamptz => zone = None,
+        Some((shape, column)) if column.kind == Kind::Timestamp => {
+            let server = ServerTime::read(session).await?.zone;
+            let found = ZoneWatch::of_library(session, profile, library, shape, column, &server).await?;
+            (zone, watch) = (found.zone(), Some(found));
+        }
+        _ => {}
+    }
+    if let Some(library) = profile.library.as_deref_mut() {
+        library.set_zone(zone);
+        if let Some(ZoneWatch { choice: Choice::Unknown(why), .. }) = &watch {
+            library.forget_times(why);
+        }
+    }
+    Ok(watch)
+}
+
+/// The column that can contradict the zone of a layout's ages and lease ends. `None` if those need no zone.
+fn column_to_watch<'a>(sql: LayoutSql<'a>, stated: &Layout) -> Option<WatchedColumn<'a>> {
+    let zoneless = |role| sql.column(role).filter(|column| column.kind == Kind::Timestamp);
+    let due = if sql.layout.has(Role::RunAt) { Role::RunAt } else { Role::CreatedAt };
+    zoneless(due).or(zoneless(Role::LockedUntil))?;
+    let column = zoneless(Role::CreatedAt).or(zoneless(Role::RunAt))?;
+    let is_named = stated.times.get(&column.name).is_some_and(|zone| zone != "unknown");
+    Some(WatchedColumn {
+        column,
+        clock: sql.clocks.get(&column.name)?,
+        is_stated: stated.zone.is_some() || is_named && !stated.is_guessed,
+        is_due: sql.due_columns().any(|due| due == column),
+    })
+}

@@ -1,0 +1,28 @@
+//! Finds the queues of a database and opens them: lists tables, recognizes unknown ones, settles their time zone and checks
+//! their plans. It builds every statement of a queue, but runs none that writes.
+
+mod catalog_stamp;
+mod check_plans;
+mod claim_index;
+mod complete;
+mod detect;
+mod listing;
+mod open;
+mod partner;
+mod pause_table;
+mod recognize;
+mod releases;
+mod statements;
+mod zone;
+
+pub(crate) use catalog_stamp::CatalogStamp;
+pub use check_plans::CheckedStatement;
+pub(super) use complete::Completed;
+pub use detect::open_all;
+pub(crate) use detect::{Found, find_queues, list_queues, open_named, skipped_tables};
+pub(crate) use listing::Listing;
+pub use open::{Problem, QueueError};
+pub use recognize::read_table_shape;
+pub(crate) use recognize::{Candidates, Draft, find_mistakes};
+pub(crate) use releases::{release_warnings, unsupported_releases};
+pub(crate) use zone::{LeaseDoubt, SECOND_LOOK};

@@ -1,0 +1,387 @@
+//! Opens a queue: checks its profile against the catalog and builds its statements.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
+use tokio::join;
+use tokio::sync::OnceCell;
+use tokio_postgres::Row;
+use tokio_postgres::types::{Json, Type};
+
+use super::complete::complete;
+use super::listing::find_library_table;
+use super::partner::PartnerFinder;
+use super::pause_table::find_pauses;
+use super::recognize::Draft;
+use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
+use crate::queue::observe::place_states;
+use crate::queue::plans::{MissingFigures, find_missing};
+use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
+use crate::queue::sql::{LibraryBuilder, Statements, Types, plain_library};
+use crate::queue::{BATCH, Inner, Queue};
+use crate::text::{channel_problem, clean, quote_ident};
+
+#[derive(Debug, thiserror::Error)]
+pub enum QueueError {
+    #[error("queue {queue}: {problem}")]
+    Problem { queue: String, problem: Problem },
+    #[error(
+        "found no job queue in database {0}; create one with `pgwake migrate`, or describe yours with --profile FILE"
+    )]
+    NoQueue(String),
+    #[error(transparent)]
+    Pg(#[from] Error),
+}
+
+/// Reason why a profile doesn't fit a database. Names are quoted and cleaned.
+#[derive(Debug, thiserror::Error)]
+pub enum Problem {
+    #[error("{what} does not exist in database {database}; {todo}")]
+    Absent { what: String, database: String, todo: String },
+    /// The library isn't in this database.
+    #[error("no {library} table in this database: no table is named {table} and has the columns {columns}")]
+    NotFound { library: String, table: String, columns: String },
+    #[error("table {table} has no column {missing}; it has {columns}")]
+    NoColumn { table: String, missing: String, columns: String },
+    #[error(
+        "role {role} may not read {table}; ask for: grant usage on schema {schema} to {role}; grant select on {table} to {role}"
+    )]
+    NoGrant { role: String, table: String, schema: String },
+}
+
+impl Problem {
+    pub fn is_absent(&self) -> bool {
+        matches!(self, Self::Absent { .. } | Self::NotFound { .. })
+    }
+}
+
+/// Type names have no length modifier, because they're used in casts. `format_type(…, -1)` returns `bpchar` for
+/// `character`, which matters because a cast to `character` would truncate to one character.
+const CATALOG: &str = "\
+select current_database()::text, current_user::text, n.oid is not null, c.oid is not null,
+       coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select'), false),
+       coalesce(has_schema_privilege(n.oid, 'usage') and has_any_column_privilege(c.oid, 'update'), false),
+       coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'delete'), false),
+       to_jsonb(array({columns})),
+       getdatabaseencoding() = 'SQL_ASCII', coalesce(case when c.relhassubclass then 'p' else c.relkind::text end, ''),
+       coalesce(c.relkind = 'r' and not c.relhassubclass
+                and greatest(c.reltuples, pg_stat_get_live_tuples(c.oid)) < 1000, false)
+from (select 1) one
+left join pg_namespace n on n.nspname = $1
+left join pg_class c on c.relnamespace = n.oid and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
+
+/// Tables in the `pgwake` schema that this role may use. The audit tables need INSERT, and `scratch` needs SELECT.
+const EXTRAS: &str = "\
+select c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
+where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
+  and (c.relname in ('releases', 'actions') and has_table_privilege(c.oid, 'insert')
+       or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))";
+
+struct Table {
+    /// Only the name and the columns are filled in.
+    shape: Shape,
+    /// `pg_class.relkind`. A table with inheritance children counts as partitioned.
+    kind: String,
+    may_write: bool,
+    may_delete: bool,
+    is_sql_ascii: bool,
+    /// Whether the statistics say that the table has too few rows to need an index.
+    is_tiny: bool,
+}
+
+impl Table {
+    async fn find(session: &Session, profile: &mut Profile) -> Result<Self, QueueError> {
+        let sql = CATALOG.replace("{columns}", COLUMNS);
+        let row =
+            session.query_one(&sql, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)]).await?;
+        let Json(columns) = row.field(7)?;
+        let table = Self {
+            shape: Shape {
+                schema: profile.schema.clone(),
+                table: profile.table.clone(),
+                columns,
+                ..Shape::default()
+            },
+            kind: row.field(9)?,
+            may_write: row.field(5)?,
+            may_delete: row.field(6)?,
+            is_sql_ascii: row.field(8)?,
+            is_tiny: row.field(10)?,
+        };
+        if profile.schema == "pgwake" {
+            // An older schema works without the columns of newer migrations.
+            let c = &mut profile.columns;
+            let newer = [&mut c.idempotency_key, &mut c.expiries, &mut c.started_at];
+            newer.into_iter().for_each(|c| drop(c.take_if(|c| table.shape.column(c).is_none())));
+        }
+        match table.problem(&row, profile)? {
+            Some(problem) => Err(QueueError::Problem { queue: profile.name.clone(), problem }),
+            None => Ok(table),
+        }
+    }
+
+    fn problem(&self, row: &Row, profile: &Profile) -> Result<Option<Problem>, Error> {
+        let database = quote_ident(&clean(row.field(0)?));
+        let role = quote_ident(&clean(row.field(1)?));
+        let (has_schema, has_table, may_read): (bool, bool, bool) =
+            (row.field(2)?, row.field(3)?, row.field(4)?);
+        let schema = clean(&quote_ident(&profile.schema));
+        let table = clean(&profile.relation());
+        let todo = if profile.schema == "pgwake" {
+            "create it with: pgwake migrate".to_owned()
+        } else {
+            "check schema and table in the profile".to_owned()
+        };
+        let missing: Vec<String> = profile
+            .column_names()
+            .into_iter()
+            .filter(|c| self.shape.column(c).is_none())
+            .map(|c| clean(&quote_ident(&c)))
+            .collect();
+        Ok(if !has_schema {
+            Some(Problem::Absent { what: format!("schema {schema}"), database, todo })
+        } else if !has_table {
+            Some(Problem::Absent { what: format!("table {table}"), database, todo })
+        } else if !missing.is_empty() {
+            let columns = self.shape.columns.iter().map(|c| clean(&c.name)).collect::<Vec<_>>().join(", ");
+            Some(Problem::NoColumn { table, missing: missing.join(", "), columns })
+        } else if !may_read {
+            Some(Problem::NoGrant { role, table, schema })
+        } else {
+            None
+        })
+    }
+
+    fn types(&self, profile: &Profile, extras: &Extras) -> Types {
+        let type_of = |name: &str| self.shape.column(name).map(|c| c.type_name.clone()).unwrap_or_default();
+        let is_integer = |column: &&Column| ["smallint", "integer", "bigint"].contains(&&*column.type_name);
+        Types {
+            id: type_of(&profile.columns.id),
+            status: type_of(&profile.columns.status),
+            job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),
+            key: type_of(profile.columns.key.as_deref().unwrap_or_default()),
+            idempotency_key: type_of(profile.columns.idempotency_key.as_deref().unwrap_or_default()),
+            integers: self.shape.columns.iter().filter(is_integer).map(|c| c.name.clone()).collect(),
+            is_sql_ascii: self.is_sql_ascii,
+            is_partitioned: self.kind == "p",
+            audit: extras.audit,
+            audit_actions: extras.audit_actions,
+        }
+    }
+}
+
+/// The identity or serial sequence behind the id. Its last value shows how many jobs arrived, without counting.
+async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> Option<String> {
+    let id = match &profile.library {
+        Some(library) => library.job.id.strip_prefix("t.").unwrap_or_default().trim_matches('"').to_owned(),
+        None => profile.columns.id.clone(),
+    };
+    table.shape.column(&id)?;
+    let params: [Param<'_>; 2] = [(&profile.relation(), Type::TEXT), (&id, Type::TEXT)];
+    let row = session.query_one("select pg_get_serial_sequence($1, $2)", &params).await.ok()?;
+    row.get(0)
+}
+
+/// Which audit tables this role may write to, and which tables are marked as scratch.
+struct Extras {
+    audit: bool,
+    audit_actions: bool,
+    scratch: Vec<String>,
+}
+
+impl Extras {
+    async fn find(session: &Session, relations: &[String]) -> Result<Self, Error> {
+        let rows = session.query(EXTRAS, &[]).await?;
+        let tables = rows.iter().map(|row| row.field(0)).collect::<Result<Vec<String>, _>>()?;
+        let may_use = async |table: &str| {
+            let name = format!("pgwake.{table}");
+            tables.iter().any(|t| t == table) && session.ensure_trusted(Used::Written(&name)).await.is_ok()
+        };
+        let scratch = async || -> Result<Vec<String>, Error> {
+            if !may_use("scratch").await {
+                return Ok(Vec::new());
+            }
+            let sql = "select relation from pgwake.scratch where relation = any ($1)";
+            let rows = session.query(sql, &[(&relations, Type::TEXT_ARRAY)]).await?;
+            rows.iter().map(|row| row.field(0)).collect()
+        };
+        let (audit, audit_actions, scratch) = join!(may_use("releases"), may_use("actions"), scratch());
+        Ok(Self { audit, audit_actions, scratch: scratch? })
+    }
+}
+
+/// Queues that are opened together, and what they share.
+struct Batch {
+    relations: Vec<String>,
+    extras: OnceCell<Extras>,
+    partners: PartnerFinder,
+    is_one_of_many: bool,
+}
+
+impl Batch {
+    fn new(profiles: &[Profile], is_one_of_many: bool) -> Self {
+        let relations = profiles.iter().map(Profile::relation).collect();
+        Self { relations, extras: OnceCell::new(), partners: PartnerFinder::default(), is_one_of_many }
+    }
+}
+
+/// Opens the queues of a batch concurrently, because each round trip may be slow. Stops when the session is lost.
+pub(super) async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<Result<Queue, QueueError>> {
+    let mut opened = Vec::with_capacity(profiles.len());
+    for some in profiles.chunks(BATCH) {
+        let batch = Batch::new(some, profiles.len() > BATCH);
+        opened.extend(join_all(some.iter().map(|p| Queue::open_in(session, p.clone(), &batch))).await);
+        if opened.iter().any(|queue| matches!(queue, Err(QueueError::Pg(e)) if e.is_session_lost())) {
+            break;
+        }
+    }
+    opened
+}
+
+impl Queue {
+    /// Checks every name of the profile against the catalog and builds its statements.
+    pub async fn open(session: &Session, profile: Profile) -> Result<Self, QueueError> {
+        let batch = Batch::new(std::slice::from_ref(&profile), false);
+        Self::open_in(session, profile, &batch).await
+    }
+
+    async fn open_in(session: &Session, mut profile: Profile, batch: &Batch) -> Result<Self, QueueError> {
+        if profile.layout.as_ref().is_some_and(|layout| layout.is_only_a_name) {
+            profile = Box::pin(guess_profile(session, profile)).await?;
+        }
+        let table = Table::find(session, &mut profile).await?;
+        let relation = profile.relation();
+        // Run these concurrently, because each round trip may be slow.
+        let (trusted, extras, mut pauses, sequence) = join!(
+            session.ensure_trusted(Used::Read(&relation)),
+            batch.extras.get_or_try_init(|| Extras::find(session, &batch.relations)),
+            find_pauses(session, &profile),
+            find_sequence(session, &profile, &table),
+        );
+        trusted?;
+        let extras = extras?;
+        Box::pin(batch.partners.fill_in(session, &mut profile)).await?;
+        let has_zoneless_times =
+            table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
+        let completed = Box::pin(complete(session, &mut profile, has_zoneless_times)).await?;
+        if let Some(library) = &mut profile.library {
+            let met = find_met_conditions(session, library).await?;
+            library.keep_fitting(&met);
+            // Their SQL has its zone only now.
+            pauses = pauses.and(library.pauses.clone());
+        }
+        let types = table.types(&profile, extras);
+        let (library, missing) = match profile.library.clone() {
+            None => (plain_library(&profile, &types, &table.shape), MissingFigures::of_plain(&profile)),
+            Some(library) => {
+                if let Some(channels) = &library.channels_sql {
+                    (profile.channel, profile.also) = find_channels(session, channels).await?;
+                }
+                for function in &library.calls {
+                    session.ensure_trusted(Used::Function(function)).await?;
+                }
+                let missing = MissingFigures::of_library(&library);
+                (*library, missing)
+            }
+        };
+        let builder = LibraryBuilder::new(&profile, &library, &types);
+        // Planning every statement is most of the cost of opening a queue.
+        let checks_plans = match profile.library {
+            Some(_) => !(batch.is_one_of_many && table.is_tiny),
+            None => {
+                let is_sampled = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet);
+                is_sampled && profile.schema != "pgwake" && !table.is_tiny
+            }
+        };
+        let trials = if checks_plans { builder.trials() } else { Vec::new() };
+        let mut missing = find_missing(session, missing, &trials, &library).await?;
+        let has_pages = ["r", "p"].contains(&table.kind.as_str());
+        if has_pages {
+            Box::pin(place_states(session, &builder, &mut missing)).await?;
+        }
+        let sql = Statements::build(&builder, &missing);
+        // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.
+        let is_view = table.kind == "v";
+        let may_change = !is_view && !profile.is_guessed();
+        let inner = Inner {
+            profile,
+            library,
+            sql,
+            scratch: extras.scratch.contains(&relation),
+            pauses,
+            may_write: table.may_write && may_change,
+            may_delete: table.may_delete && may_change,
+            is_view,
+            has_pages,
+            types,
+            completed,
+            sequence,
+            missing,
+            refused: Default::default(),
+            postponed: Default::default(),
+        };
+        Ok(Self::of(inner))
+    }
+}
+
+/// The profile for a table that somebody has named: a saved one, or that of its library, or else a guess.
+async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, QueueError> {
+    let draft = match Draft::of_table(session, &named.table).await {
+        Err(e) if e.sqlstate().is_some_and(|code| ["22023", "42601", "42602", "0A000"].contains(&code)) => {
+            None
+        }
+        draft => draft?,
+    };
+    let Some(draft) = draft else {
+        let database = session.query_one("select current_database()::text", &[]).await?.clean_text(0)?;
+        let problem = Problem::Absent {
+            what: format!("table {}", clean(&named.table)),
+            database: quote_ident(&database.unwrap_or_default()),
+            todo: "write it as in SQL: schema.table, with \"quotes\" if needed".to_owned(),
+        };
+        return Err(QueueError::Problem { queue: named.name, problem });
+    };
+    let Layout { saved, builtin, zone, .. } = *named.layout.unwrap_or_default();
+    let mut profile = match saved.iter().find_map(|profile| draft.fit(profile)) {
+        Some(profile) => profile,
+        None => {
+            let guessed = draft.profile();
+            find_library_table(session, &builtin, &guessed.schema, &guessed.table).await?.unwrap_or(guessed)
+        }
+    };
+    profile.name = named.name;
+    if let Some(zone) = zone {
+        profile.configure_zone(&zone);
+    }
+    Ok(profile)
+}
+
+/// The profile's `only_if` conditions that are true in this database.
+async fn find_met_conditions(session: &Session, library: &Library) -> Result<BTreeSet<String>, Error> {
+    let conditions = library.conditions();
+    if conditions.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let tests: Vec<String> = conditions.iter().map(|sql| format!("({sql}) is true")).collect();
+    let row = session.query_one(&format!("select array[{}]", tests.join(", ")), &[]).await?;
+    let answers = conditions.into_iter().zip(row.field::<Vec<bool>>(0)?);
+    Ok(answers.filter(|(_, is_met)| *is_met).map(|(sql, _)| sql.to_owned()).collect())
+}
+
+/// Maximum number of channels per queue.
+const CHANNELS: usize = 1_000;
+
+/// Runs a profile's channel query. Returns the main channel and any additional ones.
+async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {
+    let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS}");
+    let rows = match session.query(&sql, &[]).await {
+        Err(e) if e.is_session_lost() => return Err(e),
+        // Another version of the library may store its channels elsewhere. The queue can be shown without them.
+        Err(_) => return Ok((None, Vec::new())),
+        Ok(rows) => rows,
+    };
+    let names = rows.iter().map(|row| row.text(0)).collect::<Result<Vec<_>, _>>().unwrap_or_default();
+    // A name that is invalid for LISTEN is also invalid for NOTIFY, so dropping it loses no wake-ups.
+    let mut names = names.into_iter().flatten().filter(|name| channel_problem(name).is_none());
+    Ok((names.next(), names.collect()))
+}

@@ -1,0 +1,125 @@
+//! Finds a table's wake-up channel, in its triggers and in the last statements of the sessions.
+
+use std::collections::BTreeSet;
+
+use super::names::fits;
+use crate::postgres::{Error, Fields, Session, raw_text};
+use crate::queue::profile::{Code, Shape, literals, squash};
+use crate::text::{channel_after, channel_problem, without_line_comments};
+
+const STATEMENTS: &str = r"
+select distinct {query} from pg_stat_activity
+where datname = current_database() and pid <> pg_backend_pid()
+  and application_name !~ '/(stats|fleet|listen|work|prune|operator|command)( |$)'
+  and lower(encode({query}, 'escape')) ~ 'listen|notify|skip\s+locked'
+limit 200";
+
+/// The last statements of the application's sessions that listen, notify or claim rows.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Statements(Vec<String>);
+
+impl Statements {
+    /// They're only a hint, so a role that may not see them gets none.
+    pub(super) async fn read(session: &Session) -> Result<Self, Error> {
+        let rows = match session.query(&STATEMENTS.replace("{query}", &raw_text("query", 2048)), &[]).await
+        {
+            Err(e) if e.is_session_lost() => return Err(e),
+            rows => rows.unwrap_or_default(),
+        };
+        let texts = rows.iter().filter_map(|row| row.text(0).ok().flatten());
+        Ok(Self(texts.map(|sql| without_line_comments(&sql)).collect()))
+    }
+
+    fn about<'a>(&'a self, table: &str) -> impl Iterator<Item = &'a String> + use<'a> {
+        let table = table.to_lowercase();
+        self.0.iter().filter(move |sql| {
+            sql.to_lowercase().split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == table)
+        })
+    }
+
+    /// Whether a session takes rows of this table with SKIP LOCKED.
+    pub(super) fn claim_from(&self, table: &str) -> bool {
+        self.about(table).any(|sql| fits(sql, "skiplocked"))
+    }
+
+    /// The channels on which sessions listen.
+    pub(super) fn listened_to(&self) -> BTreeSet<String> {
+        let each = self.0.iter().flat_map(|sql| sql.split(';'));
+        let channels = each.filter_map(|sql| channel_after("listen", sql));
+        channels.filter(|name| channel_problem(name).is_none()).collect()
+    }
+}
+
+/// The channel and the evidence for it. `is_alone` says that the database has no other queue that it could belong to.
+pub(super) fn find(
+    shape: &Shape,
+    statements: &Statements,
+    is_alone: bool,
+) -> Option<(String, &'static str)> {
+    if let Some(channel) = shape.code.iter().find_map(|code| notified_by(code, &shape.table)) {
+        return Some((channel, "new rows notify it"));
+    }
+    let of_sessions =
+        statements.about(&shape.table).map(|sql| Code { text: sql.clone(), ..Code::default() });
+    if let Some(channel) = of_sessions.filter_map(|code| notified_by(&code, &shape.table)).next() {
+        return Some((channel, "a session notifies it"));
+    }
+    let listened = statements.listened_to();
+    let table = squash(&shape.table);
+    let is_named = |channel: &&String| squash(channel).contains(table.trim_end_matches('s'));
+    // Sessions also listen for other things, such as PostgREST for changes of the schema.
+    let is_for_work =
+        |channel: &&String| is_alone && !fits(channel, "pgrst cache invalid cable schema config ddl");
+    let named: Vec<&String> = listened.iter().filter(is_named).collect();
+    let likely = if named.is_empty() { listened.iter().filter(is_for_work).collect() } else { named };
+    match likely.as_slice() {
+        [only] => Some(((*only).clone(), "a session listens on it")),
+        _ => None,
+    }
+}
+
+/// The channel of the first `pg_notify` or NOTIFY, unless the code computes it.
+fn notified_by(code: &Code, table: &str) -> Option<String> {
+    let text = without_line_comments(&code.text);
+    let channels = text.to_ascii_lowercase().match_indices("notify").map(|(at, _)| at).collect::<Vec<_>>();
+    let at_place = |at: usize| {
+        let (before, from) = text.split_at(at);
+        if !before.to_ascii_lowercase().ends_with("pg_") {
+            let is_statement = !before.ends_with(|c: char| c.is_alphanumeric() || c == '_');
+            return channel_after("notify", from.split([',', ';']).next()?).filter(|_| is_statement);
+        }
+        let argument = from.split_once('(')?.1.split(',').next()?.trim();
+        match squash(argument).trim_end_matches("text") {
+            "tgtablename" => Some(table.to_owned()),
+            "tgargv0" => literals(code.call.rsplit_once("EXECUTE")?.1).into_iter().next(),
+            _ if argument.starts_with('\'') && !argument.contains("||") => {
+                literals(argument).into_iter().next()
+            }
+            _ => None,
+        }
+    };
+    channels.into_iter().filter_map(at_place).find(|name| channel_problem(name).is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_channel_is_taken_only_if_the_code_spells_it_out() {
+        for (text, expected) in [
+            ("begin perform pg_notify('new_job', new.id::text); end", Some("new_job")),
+            ("BEGIN NOTIFY \"New Job\"; END", Some("New Job")),
+            ("begin notify Work, 'x'; end", Some("work")),
+            ("begin perform pg_notify(TG_TABLE_NAME, ''); end", Some("mails")),
+            ("begin perform pg_notify(tg_argv[0], ''); end", Some("from_argument")),
+            ("begin perform pg_notify('jobs_' || new.queue, ''); end", None),
+            ("begin -- notify nobody\n new.should_notify := true; end", None),
+        ] {
+            let call =
+                "CREATE TRIGGER t AFTER INSERT ON mails EXECUTE FUNCTION f('from_argument')".to_owned();
+            let found = notified_by(&Code { text: text.to_owned(), call }, "mails");
+            assert_eq!(found.as_deref(), expected, "{text}");
+        }
+    }
+}

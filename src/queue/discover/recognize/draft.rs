@@ -1,0 +1,264 @@
+//! A table and how pgwake reads it. A person can correct that, and save it as a profile.
+
+use super::channel::{self, Statements};
+use super::guess::{self, Reading, choose_fencing};
+use super::sample::{Sample, ServerTime};
+use super::score::{self, CLOSE, SURE};
+use super::states::known_words;
+use super::{clocks, names};
+use crate::model::JobState;
+use crate::postgres::{Error, Session};
+use crate::queue::profile::{Clock, Clocks, Column, Kind, Layout, Profile, Role, Shape};
+use crate::text::{clean, sql_name};
+
+#[derive(Clone, Debug)]
+pub(crate) struct Draft {
+    pub(super) shape: Shape,
+    pub(super) reading: Reading,
+    pub(super) time: ServerTime,
+    /// The channels on which sessions listen.
+    pub(super) listened: Vec<String>,
+    pub(super) why_channel: &'static str,
+    points: i32,
+    doubt: Option<&'static str>,
+}
+
+impl Draft {
+    /// Reads a sample, and guesses the rest. `shape` must have its details.
+    pub(super) async fn guess(
+        session: &Session,
+        shape: Shape,
+        statements: &Statements,
+    ) -> Result<Self, Error> {
+        let sample = Sample::read(session, &shape, &names::assign(&shape, true)).await?;
+        let reading = guess::read(&shape, &sample);
+        let score =
+            score::weigh(&shape, &reading.layout, &reading.words, statements.claim_from(&shape.table));
+        let (points, doubt) = (score.points, score.doubt);
+        let listened = statements.listened_to().into_iter().collect();
+        Ok(Self { shape, reading, time: sample.time, listened, why_channel: "", points, doubt })
+    }
+
+    /// The draft of a profile that names columns.
+    pub(super) async fn of_layout(session: &Session, shape: Shape, layout: &Layout) -> Result<Self, Error> {
+        let mut layout = layout.clone();
+        name_state_column(&mut layout, &shape);
+        let sample = Sample::read(session, &shape, &layout).await?;
+        let status = layout.column(Role::Status).and_then(|name| shape.column(name));
+        let words = status.map(|status| known_words(&shape, status, &sample)).unwrap_or_default();
+        let trusts_defaults = !layout.is_guessed || sample.is_read && sample.groups.is_empty();
+        let mut reading = Reading { layout, words, ..Reading::default() };
+        for (name, settled) in clocks::settle(&shape, &reading.layout, &sample, trusts_defaults) {
+            let is_number = shape.column(&name).is_some_and(|column| column.kind.is_number());
+            if !reading.layout.times.contains_key(&name) && (is_number || reading.layout.zone.is_none()) {
+                reading.why_clock.insert(name.clone(), settled.why);
+                reading.layout.times.insert(name, settled.value);
+            }
+        }
+        reading.list_usual_words();
+        let listened = Statements::read(session).await?.listened_to().into_iter().collect();
+        Ok(Self { shape, reading, time: sample.time, listened, why_channel: "", points: SURE, doubt: None })
+    }
+
+    pub(super) fn find_channel(&mut self, statements: &Statements, is_alone: bool) {
+        if let Some((name, why)) = channel::find(&self.shape, statements, is_alone) {
+            (self.reading.layout.channel, self.why_channel) = (Some(name), why);
+        }
+    }
+
+    pub(in crate::queue) fn layout(&self) -> &Layout {
+        &self.reading.layout
+    }
+
+    /// Schema and table, quoted.
+    pub(crate) fn relation(&self) -> String {
+        self.shape.relation()
+    }
+
+    /// Schema and table as a person would type them.
+    pub(crate) fn table(&self) -> String {
+        clean(&format!("{}.{}", sql_name(&self.shape.schema), sql_name(&self.shape.table)))
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        self.layout().name.as_deref().unwrap_or(&self.shape.table)
+    }
+
+    /// Whether this profile's library has the table.
+    pub(crate) fn is_table_of(&self, profile: &Profile) -> bool {
+        profile.has_table(&self.shape.schema, &self.shape.table)
+    }
+
+    /// The profile, filled in for this table. `None` if it describes another, which may have the same name in another
+    /// database.
+    pub(crate) fn fit(&self, profile: &Profile) -> Option<Profile> {
+        let Shape { schema, table, .. } = &self.shape;
+        let has_name = profile.table == *table && (profile.schema.is_empty() || profile.schema == *schema);
+        if !has_name || profile.column_names().iter().any(|name| self.shape.column(name).is_none()) {
+            return None;
+        }
+        if profile.library.is_some() { profile.for_table(schema, table) } else { Some(profile.clone()) }
+    }
+
+    pub(crate) fn rename(&mut self, name: String) {
+        self.reading.layout.name = Some(name);
+    }
+
+    /// Takes over the evidence that an earlier draft of the table had.
+    pub(crate) fn keep_reasons(&mut self, earlier: &Self) {
+        self.reading.why_word.extend(earlier.reading.why_word.clone());
+        self.reading.why_clock.extend(earlier.reading.why_clock.clone());
+        self.why_channel = earlier.why_channel;
+    }
+
+    /// Names the queue after its table, and adds to that until no other queue or profile has the name.
+    pub(crate) fn choose_name(&mut self, is_taken: &dyn Fn(&str) -> bool) {
+        let long = clean(&format!("{}.{}", self.shape.schema, self.shape.table));
+        let numbered = (2..).map(|number| format!("{long}-{number}"));
+        let mut names = [clean(&self.shape.table), long.clone()].into_iter().chain(numbered);
+        self.reading.layout.name = names.find(|name| !name.is_empty() && !is_taken(name));
+    }
+
+    pub(super) fn points(&self) -> i32 {
+        self.points
+    }
+
+    pub(super) fn comes_close(&self) -> bool {
+        self.points >= CLOSE
+    }
+
+    /// Why pgwake doesn't open the table by itself. `None` if it's sure enough.
+    pub(crate) fn doubt(&self) -> Option<&'static str> {
+        self.lack().or(self.doubt.filter(|_| self.points < SURE))
+    }
+
+    /// Why no profile can be made yet.
+    pub(crate) fn lack(&self) -> Option<&'static str> {
+        let layout = self.layout();
+        if layout.has(Role::Status) {
+            return layout.words(JobState::Ready).is_empty().then_some("no state is known to mean ready");
+        }
+        let markers = [Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil];
+        let is_marked = markers.iter().any(|role| layout.has(*role)) || self.has_due_column();
+        (!is_marked && !self.deletes_done_rows()).then_some("no column says whether a row waits")
+    }
+
+    /// A queue that counts attempts, and has no column for their result, keeps only the rows that wait.
+    fn deletes_done_rows(&self) -> bool {
+        let may_be_result = |column: &Column| {
+            let is_unused = self.layout().roles().all(|(_, name)| name != column.name);
+            is_unused && !names::is_aside(&column.name) && (column.kind == Kind::Bool || !column.not_null)
+        };
+        score::is_queue_by_name(&self.shape.table)
+            && [Role::Attempts, Role::RunAt].iter().all(|role| self.layout().has(*role))
+            && !self.shape.columns.iter().any(may_be_result)
+    }
+
+    fn has_due_column(&self) -> bool {
+        self.layout().column(Role::RunAt) != self.layout().column(Role::CreatedAt)
+    }
+
+    /// The profile, for watching only unless it came from a file and wasn't changed.
+    pub(crate) fn profile(&self) -> Profile {
+        let layout = Layout { name: Some(clean(self.name())), ..self.layout().clone() };
+        Profile {
+            schema: self.shape.schema.clone(),
+            table: self.shape.table.clone(),
+            ..layout.into_profile()
+        }
+    }
+
+    pub(super) fn clocks(&self) -> Clocks {
+        clocks_of(self.layout(), &self.shape, &self.time)
+    }
+
+    /// Makes a change that a person asked for. It counts as a guess until it's saved.
+    pub(super) fn change(&mut self, change: impl FnOnce(&mut Layout)) {
+        let layout = &mut self.reading.layout;
+        change(layout);
+        let keeps_fencing = layout.fencing.is_some() && !layout.has(Role::LockedUntil);
+        if !keeps_fencing || !layout.lacks_for_work().is_empty() {
+            choose_fencing(layout, &self.shape);
+        }
+        (layout.is_guessed, layout.channel_is_default) = (true, false);
+    }
+
+    pub(crate) fn to_toml(&self) -> String {
+        let Reading { layout, words, why_word, why_clock } = &self.reading;
+        let note = |key: &str| match key.split_once('.') {
+            Some(("states", state)) => {
+                let words = layout.words(JobState::from_word(state)?).iter();
+                let reasons = words.filter_map(|word| Some(format!("{word}: {}", why_word.get(word)?)));
+                Some(reasons.collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
+            }
+            Some(("columns", key))
+                if Role::from_word(key) == Some(Role::RunAt) && !self.has_due_column() =>
+            {
+                Some("No column for a due time was found, so the table can't hold a delay.".to_owned())
+            }
+            Some(("times", column)) => why_clock.get(column.trim_matches('"')).map(|why| (*why).to_owned()),
+            Some(("conditions", "unclear")) if layout.conditions.unclear.is_some() => Some(
+                "If such jobs are over, call this key done or failed. If they still wait, remove it."
+                    .into(),
+            ),
+            None if key == "channel" && layout.channel.is_none() => {
+                Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())
+            }
+            None if key == "usual_words" && !layout.usual_words.is_empty() => Some(
+                "Any usual word counts for these states. Remove those whose words are all under [states]."
+                    .to_owned(),
+            ),
+            None if key == "fencing" && layout.fencing.is_some() => {
+                Some("With this key, pgwake's workers can claim the jobs.".to_owned())
+            }
+            _ => None,
+        };
+        let mut text = format!("# How pgwake reads {}. Check every line.\n", self.table());
+        text += &Layout { name: Some(clean(self.name())), ..layout.clone() }.to_toml(&note);
+        let unclear: Vec<&str> =
+            words.iter().map(String::as_str).filter(|w| layout.state_of(w).is_none()).collect();
+        let is_used = |name: &&str| layout.roles().any(|(_, used)| used == *name);
+        let unused =
+            self.shape.columns.iter().map(|column| column.name.as_str()).filter(|name| !is_used(name));
+        let unsettled = self.clocks().into_iter().filter(|(_, clock)| *clock == Clock::Unknown);
+        let unsettled: Vec<String> = unsettled.map(|(name, _)| name).collect();
+        for (what, names) in [
+            ("Other values of the state column, to add under [states]", unclear),
+            (
+                "Times whose zone or unit isn't known, to add under [times]",
+                unsettled.iter().map(|n| &**n).collect(),
+            ),
+            ("Columns that aren't used", unused.collect()),
+        ] {
+            text.extend((!names.is_empty()).then(|| format!("\n# {what}: {}\n", clean(&names.join(", ")))));
+        }
+        text
+    }
+}
+
+/// A profile that gives words needn't name their column, if it has the usual name.
+pub(in crate::queue) fn name_state_column(layout: &mut Layout, shape: &Shape) {
+    let usual = shape.columns.iter().find(|column| names::fits(&column.name, "^status$ ^state$"));
+    if let Some(column) = usual.filter(|_| !layout.has(Role::Status) && !layout.states.is_empty()) {
+        layout.add(Role::Status, &column.name);
+    }
+}
+
+/// The clock of each time column, by what the layout says. On a server in UTC, a time without a zone needs no word.
+pub(in crate::queue) fn clocks_of(layout: &Layout, shape: &Shape, time: &ServerTime) -> Clocks {
+    let names = layout.roles().filter(|(role, _)| role.is_time()).map(|(_, name)| name);
+    let clock = |name: &str| {
+        let (kind, said) = (shape.column(name)?.kind, layout.times.get(name));
+        let said = said.or(layout.zone.as_ref().filter(|_| kind == Kind::Timestamp));
+        let clock = match (kind, said.map(|text| Clock::parse(text, &time.zone))) {
+            (Kind::Timestamptz, _) => Clock::Native,
+            (Kind::Timestamp, None) if time.offset == 0.0 => Clock::Native,
+            (Kind::Timestamp, Some(clock @ (Clock::Native | Clock::Zone(_)))) => clock,
+            (Kind::Integer | Kind::Number, Some(clock @ Clock::Epoch(_))) => clock,
+            (Kind::Bool, _) => return None,
+            _ => Clock::Unknown,
+        };
+        Some((name.to_owned(), clock))
+    };
+    names.filter_map(clock).collect()
+}

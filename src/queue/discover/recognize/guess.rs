@@ -1,0 +1,427 @@
+//! Makes a layout from what the catalog and a sample say. No I/O.
+
+use std::collections::BTreeMap;
+
+use super::clocks::{self, is_too_small, units_of};
+use super::names::{self, fits, is_aside, is_expiry, starts_unset};
+use super::sample::{Group, Sample};
+use super::states::{PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
+use crate::model::{Fencing, JobState};
+use crate::queue::profile::{
+    AttemptsCount, Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state,
+};
+use crate::text::quote_literal;
+
+/// A waiting job with this many attempts may have reached a limit that only the application knows.
+const MANY_ATTEMPTS: i64 = 3;
+const ALIKE: &str = "the table doesn't distinguish running jobs from those that wait for a later time";
+const LATE_RESULT: &str = "A late result of the old worker is ignored only if your workers check their lease \
+                           when they finish a job.";
+
+/// A layout, and the evidence for its parts.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reading {
+    pub layout: Layout,
+    /// All words of the state column, also the unclear ones.
+    pub words: Vec<String>,
+    pub why_word: BTreeMap<String, &'static str>,
+    pub why_clock: BTreeMap<String, &'static str>,
+}
+
+impl Reading {
+    /// Lists the usual words that rows have by now under their states. They counted for those already.
+    pub(super) fn list_usual_words(&mut self) {
+        for state in self.layout.usual_words.clone() {
+            for word in self.layout.unlisted_words(state) {
+                if self.words.contains(&word) {
+                    self.layout.set_word(&word, Some(state));
+                    self.why_word.insert(word, USUAL);
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn read(shape: &Shape, sample: &Sample) -> Reading {
+    let with_status = read_as(shape, sample, true);
+    let layout = &with_status.layout;
+    if layout.has(Role::Status) && layout.states.is_empty() && layout.has(Role::DoneAt) {
+        // The column is about something else, such as the order that a message announces.
+        let is_text = |name| shape.column(name).is_some_and(|column| column.kind != Kind::Integer);
+        if !with_status.words.is_empty() && layout.column(Role::Status).is_some_and(is_text) {
+            return read_as(shape, sample, false);
+        }
+    }
+    with_status
+}
+
+fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
+    let layout = names::assign(shape, with_status);
+    let mut guess = Guesser { shape, sample, found: Reading { layout, ..Reading::default() } };
+    guess.drop_other_numbers();
+    guess.read_words();
+    guess.find_due_by_values();
+    guess.read_lease();
+    guess.read_retried_failures();
+    guess.read_bad_ends();
+    guess.read_dropouts();
+    guess.fill_in_due();
+    guess.allow_usual_words();
+    let Reading { layout, why_clock, .. } = &mut guess.found;
+    for (name, settled) in clocks::settle(shape, layout, sample, sample.is_read && sample.groups.is_empty())
+    {
+        why_clock.insert(name.clone(), settled.why);
+        layout.times.insert(name, settled.value);
+    }
+    choose_fencing(layout, shape);
+    guess.found
+}
+
+struct Guesser<'a> {
+    shape: &'a Shape,
+    sample: &'a Sample,
+    found: Reading,
+}
+
+impl<'a> Guesser<'a> {
+    fn column(&self, role: Role) -> Option<&'a Column> {
+        self.shape.column(self.found.layout.column(role)?)
+    }
+
+    fn drop_other_numbers(&mut self) {
+        let is_time = |name: &String| self.shape.column(name).is_none_or(|c| !is_too_small(self.sample, c));
+        let columns = &mut self.found.layout.columns;
+        columns
+            .iter_mut()
+            .filter(|(role, _)| role.is_time())
+            .for_each(|(_, names)| names.0.retain(is_time));
+        columns.retain(|_, names| !names.0.is_empty());
+    }
+
+    /// Whether a value of the column is in the future, in whatever zone it is.
+    fn is_in_future(&self, group: &Group, column: &Column) -> bool {
+        let time = &self.sample.time;
+        let seconds = group.latest.get(&column.name).and_then(|value| match column.kind {
+            Kind::Timestamptz => Some(*value),
+            Kind::Timestamp => Some(value - time.offset.max(0.0)),
+            _ => units_of(*value).map(|(_, units)| value / units as f64),
+        });
+        seconds.is_some_and(|seconds| seconds > time.now + 1.0)
+    }
+
+    fn is_put_off(&self, group: &Group) -> bool {
+        let due = self.found.layout.all(Role::RunAt).iter().filter_map(|name| self.shape.column(name));
+        due.into_iter().any(|column| self.is_in_future(group, column))
+    }
+
+    fn read_words(&mut self) {
+        let Some(status) = self.column(Role::Status) else { return };
+        let known = known_words(self.shape, status, self.sample);
+        let (shape, sample, layout) = (self.shape, self.sample, &self.found.layout);
+        let is_put_off = |group: &Group| self.is_put_off(group);
+        let words = Words { shape, layout, status, sample, known, is_put_off: &is_put_off };
+        let (meanings, mut known) = (words.meanings(), words.known);
+        let default = status.default_value();
+        known.sort_by_key(|word| (Some(word) != default.as_ref(), rank(word)));
+        let Reading { layout, why_word, .. } = &mut self.found;
+        for word in &known {
+            let (state, why) = meanings[word];
+            layout.set_word(word, state);
+            layout.has_unclear.extend(usual_state(word).filter(|usual| state != Some(*usual)));
+            why_word.insert(word.clone(), why);
+        }
+        if known.is_empty() && status.kind == Kind::Text && sample.is_read && sample.groups.is_empty() {
+            // The first rows will show whether this is right: others are counted under their own word.
+            layout.set_word("pending", Some(JobState::Ready));
+            why_word.insert("pending".to_owned(), "the usual word; the table is empty");
+        }
+        for (state, word) in missing_usual_words(layout, status) {
+            layout.set_word(&word, Some(state));
+            why_word.insert(word.clone(), "the usual word; no row has it yet");
+            known.push(word);
+        }
+        self.found.words = known;
+    }
+
+    fn is_waiting(&self, group: &Group) -> bool {
+        let layout = &self.found.layout;
+        let marks = [Role::DoneAt, Role::FinishedAt, Role::FailedAt, Role::CancelledAt, Role::LockedAt];
+        match &group.word {
+            _ if group.has(layout, Role::DeletedAt) => false,
+            Some(word) if layout.has(Role::Status) => {
+                matches!(layout.state_of(word), Some(JobState::Ready | JobState::Scheduled))
+            }
+            _ => !layout.has(Role::Status) && !group.has_any(layout, &marks),
+        }
+    }
+
+    fn unused_times(&self) -> impl Iterator<Item = &'a Column> + use<'a, '_> {
+        let is_used = |column: &Column| self.found.layout.roles().any(|(_, name)| name == column.name);
+        let is_time = |column: &Column| names::may_hold_times(column) && !is_aside(&column.name);
+        self.shape.columns.iter().filter(move |column| is_time(column) && !is_used(column))
+    }
+
+    /// A time that's in the future for waiting rows, and for no row that has run, is the due time.
+    fn find_due_by_values(&mut self) {
+        let is_due = |column: &&Column| {
+            let (waiting, others): (Vec<&Group>, _) =
+                self.sample.groups.iter().partition(|g| self.is_waiting(g));
+            let is_later = |group: &&Group| self.is_in_future(group, column);
+            !is_expiry(&column.name) && waiting.iter().any(is_later) && !others.iter().any(is_later)
+        };
+        // Without a zone, a time of creation may only seem to be in the future.
+        let created = self
+            .column(Role::CreatedAt)
+            .filter(|c| c.kind != Kind::Timestamp || !fits(&c.name, "creat insert"));
+        let created = created.filter(|_| !self.found.layout.has(Role::RunAt));
+        let Some(due) = self.unused_times().chain(created).find(is_due) else { return };
+        let layout = &mut self.found.layout;
+        layout.columns.retain(|role, names| *role != Role::CreatedAt || !names.0.contains(&due.name));
+        layout.add(Role::RunAt, &due.name);
+        for word in layout.words(JobState::Scheduled).to_vec() {
+            layout.set_word(&word, Some(JobState::Ready));
+        }
+    }
+
+    fn read_lease(&mut self) {
+        let is_running = |group: &&Group| {
+            let layout = &self.found.layout;
+            let by_word = group.word.as_ref().and_then(|word| layout.state_of(word));
+            by_word == Some(JobState::Running) || group.has_any(layout, &[Role::LockedAt, Role::LockedBy])
+        };
+        let only_running_rows_have = |column: &&Column| {
+            let has = |group: &Group| group.marks.contains(&column.name);
+            let mut running = self.sample.groups.iter().filter(is_running).peekable();
+            let mut waiting = self.sample.groups.iter().filter(|g| self.is_waiting(g) && !is_running(g));
+            is_expiry(&column.name) && running.peek().is_some() && running.all(has) && !waiting.any(has)
+        };
+        let end = self.unused_times().find(only_running_rows_have);
+        if let Some(end) = end.filter(|_| !self.found.layout.has(Role::LockedUntil)) {
+            self.found.layout.add(Role::LockedUntil, &end.name);
+        }
+        if !self.found.layout.has(Role::Status) {
+            self.read_lock_marker();
+        }
+    }
+
+    /// Settles how a table without a state column marks its running jobs.
+    fn read_lock_marker(&mut self) {
+        let always_set =
+            self.column(Role::LockedUntil).filter(|end| end.kind.is_time() && !starts_unset(end));
+        let layout = &mut self.found.layout;
+        let has_marker = layout.has(Role::LockedAt) || layout.has(Role::LockedBy);
+        if let Some(end) = always_set.filter(|_| !has_marker) {
+            layout.columns.remove(&Role::LockedUntil);
+            layout.add(Role::RunAt, &end.name);
+            // Its default may be any time in the past.
+            layout
+                .column(Role::CreatedAt)
+                .map(str::to_owned)
+                .into_iter()
+                .for_each(|c| layout.add(Role::RunAt, &c));
+        }
+        let has_marker = has_marker || layout.has(Role::LockedUntil);
+        let hides_rows = layout.all(Role::RunAt).iter().any(|name| fits(name, "visib ^vt$"));
+        if !has_marker && (hides_rows || always_set.is_some()) {
+            layout.unknown.extend([JobState::Running, JobState::Scheduled].map(|s| (s, ALIKE.to_owned())));
+        }
+        // With retries, a job that waits keeps the start of its last attempt.
+        let is_last_attempt =
+            layout.column(Role::StartedAt).is_some_and(|name| fits(name, "attempt tried"));
+        let waits_again = self.sample.groups.iter().any(|group| {
+            group.has(layout, Role::StartedAt)
+                && group.has(layout, Role::LastError)
+                && !group.has_any(layout, &[Role::DoneAt, Role::FinishedAt, Role::FailedAt])
+        });
+        if !has_marker && !is_last_attempt && !waits_again {
+            let started = layout.columns.remove(&Role::StartedAt);
+            layout.columns.extend(started.map(|started| (Role::LockedAt, started)));
+        }
+    }
+
+    /// Splits a word such as `failed` into the rows that wait for a retry and those that have failed for good.
+    fn read_retried_failures(&mut self) {
+        let word = self
+            .found
+            .why_word
+            .iter()
+            .find(|(_, why)| **why == PARTLY_RETRIED)
+            .map(|(word, _)| word.clone());
+        let Some((word, status)) = word.zip(self.column(Role::Status)) else { return };
+        let used_up = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts));
+        let used_up = used_up.map(|(made, most)| format!("{} >= {}", made.sql(), most.sql()));
+        let has_none = |due: &&Column| {
+            self.sample
+                .groups
+                .iter()
+                .any(|group| group.word.as_ref() == Some(&word) && !group.marks.contains(&due.name))
+        };
+        let never_due = self.column(Role::RunAt).filter(|due| !due.not_null).filter(has_none);
+        let is_over: Vec<String> =
+            used_up.into_iter().chain(never_due.map(|due| due.marks(false))).collect();
+        if !is_over.is_empty() {
+            let layout = &mut self.found.layout;
+            layout.set_word(&word, Some(JobState::Ready));
+            layout.has_unclear.retain(|state| *state != JobState::Failed);
+            layout.conditions.failed =
+                Some(format!("{} = {} and ({})", status.sql(), quote_literal(&word), is_over.join(" or ")));
+        }
+    }
+
+    /// Settles whether a table without a state column can tell failed jobs among those that have ended.
+    fn read_bad_ends(&mut self) {
+        let layout = &self.found.layout;
+        let has_end = layout.has(Role::DoneAt) || layout.has(Role::FinishedAt);
+        if layout.has(Role::Status) || layout.has(Role::FailedAt) || !has_end {
+            return;
+        }
+        let flag =
+            names::success_flag(self.shape).filter(|flag| layout.column(Role::DoneAt) != Some(&flag.name));
+        // With retries, a job that succeeded may keep the error of an earlier attempt.
+        let is_final = |error: &&Column| {
+            let waits_with_it = |group: &Group| self.is_waiting(group) && group.marks.contains(&error.name);
+            !layout.has(Role::Attempts)
+                && !layout.has(Role::RunAt)
+                && !self.sample.groups.iter().any(waits_with_it)
+        };
+        let error = self.column(Role::LastError).filter(is_final);
+        let condition = flag.map(|flag| flag.marks(false)).or(error.map(|error| error.marks(true)));
+        let layout = &mut self.found.layout;
+        if condition.is_none() && !layout.has(Role::DoneAt) {
+            layout
+                .unknown
+                .insert(JobState::Failed, "failed jobs can't be told from those that are done".to_owned());
+        }
+        layout.conditions.ended_badly = condition;
+    }
+
+    /// Finds the rows that look as if they wait, although no worker may take them.
+    fn read_dropouts(&mut self) {
+        let layout = &self.found.layout;
+        let waiting: Vec<&Group> =
+            self.sample.groups.iter().filter(|group| self.is_waiting(group)).collect();
+        let some_have = |column: &&Column| waiting.iter().any(|group| group.marks.contains(&column.name));
+        let some_lack = |column: &&Column| waiting.iter().any(|group| !group.marks.contains(&column.name));
+        let mut unclear = Vec::new();
+        let others = self.shape.columns.iter().filter(|column| names::may_take_rows_out(column));
+        unclear.extend(others.filter(some_have).map(|column| column.marks(true)));
+        let has_end = [Role::Status, Role::DoneAt, Role::FinishedAt].iter().any(|role| layout.has(*role));
+        // Every new row gets a due time, so the application has taken it away.
+        let due =
+            self.column(Role::RunAt).filter(|due| !due.not_null && (due.default.is_some() || !has_end));
+        unclear.extend(
+            due.filter(|_| !layout.has(Role::Status)).filter(some_lack).map(|due| due.marks(false)),
+        );
+        let knows_failures = layout.has(Role::FailedAt)
+            || layout.has(Role::MaxAttempts) && layout.has(Role::Attempts)
+            || layout.conditions.failed.is_some()
+            || !layout.words(JobState::Failed).is_empty();
+        let mut failed = None;
+        match (names::attempts_left(self.shape), self.column(Role::Attempts)) {
+            _ if knows_failures => {}
+            (Some(left), _) => failed = Some(format!("{} <= 0", left.sql())),
+            (None, Some(made)) => {
+                let at_least = |limit| format!("{} >= {limit}", made.sql());
+                failed = limit_in_index(self.shape, made).map(at_least);
+                unclear.extend(self.likely_limit(&waiting).filter(|_| failed.is_none()).map(at_least));
+            }
+            (None, None) if !layout.has(Role::Status) && !layout.has(Role::RunAt) => {
+                unclear
+                    .extend(self.column(Role::LastError).filter(some_have).map(|error| error.marks(true)));
+            }
+            (None, None) => {}
+        }
+        let conditions = &mut self.found.layout.conditions;
+        conditions.failed = conditions.failed.take().or(failed);
+        conditions.unclear = (!unclear.is_empty()).then(|| unclear.join(" or "));
+    }
+
+    /// The most attempts of any waiting job, unless such a job is due again later.
+    fn likely_limit(&self, waiting: &[&Group]) -> Option<i64> {
+        let most =
+            waiting.iter().map(|group| group.attempts).max().filter(|most| *most >= MANY_ATTEMPTS)?;
+        (!waiting.iter().any(|group| group.attempts == most && self.is_put_off(group))).then_some(most)
+    }
+
+    /// No row may be running or failed right now, but later ones must be counted.
+    fn allow_usual_words(&mut self) {
+        if !self.column(Role::Status).is_some_and(Column::takes_any_word) {
+            return;
+        }
+        let layout = &mut self.found.layout;
+        for state in HAVE_USUAL_WORDS {
+            // A word such as `failed` may have been left out on purpose.
+            if layout.words(state).is_empty() && !layout.has_unclear.contains(&state) {
+                layout.usual_words.push(state);
+            }
+        }
+    }
+
+    fn fill_in_due(&mut self) {
+        let may_be_unset = self.column(Role::RunAt).is_some_and(|due| !due.not_null);
+        let layout = &mut self.found.layout;
+        match (layout.column(Role::CreatedAt).map(str::to_owned), layout.has(Role::RunAt)) {
+            (Some(created), false) => layout.add(Role::RunAt, &created),
+            (Some(created), true) if may_be_unset => layout.add(Role::RunAtUnset, &created),
+            _ => {}
+        }
+    }
+}
+
+/// The limit in a partial index such as `where attempts < 5`.
+fn limit_in_index(shape: &Shape, attempts: &Column) -> Option<i64> {
+    shape.predicates.iter().find_map(|sql| {
+        let after = sql.split_once(&attempts.name)?.1.trim_start_matches(['"', ' ']);
+        let (more, number) =
+            after.strip_prefix("<= ").map(|n| (1, n)).or(after.strip_prefix("< ").map(|n| (0, n)))?;
+        number.split(')').next()?.parse::<i64>().ok()?.checked_add(more)
+    })
+}
+
+/// Sets `fencing` if pgwake's workers could use the table, and takes it away otherwise.
+pub(super) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
+    let is_of = |role, kinds: &[Kind]| {
+        layout
+            .column(role)
+            .and_then(|name| shape.column(name))
+            .is_none_or(|c| kinds.contains(&c.kind) && !c.not_null)
+    };
+    let has_lease = layout.has(Role::LockedUntil)
+        && (layout.has(Role::LockedBy) || layout.has(Role::LeaseToken))
+        && is_of(Role::LockedUntil, &[Kind::Timestamptz, Kind::Timestamp])
+        && is_of(Role::LockedBy, &[Kind::Text])
+        && is_of(Role::LeaseToken, &[Kind::Text, Kind::Uuid]);
+    let has_plain_times = layout
+        .roles()
+        .filter(|(role, _)| role.is_time())
+        .all(|(_, name)| shape.column(name).is_some_and(|column| column.kind.is_time()));
+    let has_one_word =
+        [JobState::Ready, JobState::Running].iter().all(|state| layout.words(*state).len() == 1);
+    let is_simple = !layout.has(Role::DeletedAt)
+        && layout.conditions == Default::default()
+        && layout.unknown.is_empty();
+    if !(has_lease && has_plain_times && has_one_word && is_simple && layout.lacks_for_work().is_empty()) {
+        (layout.fencing, layout.attempts_count) = (None, None);
+        return;
+    }
+    layout.usual_words.clear();
+    // The state column says all that these would.
+    layout.columns.retain(|role, _| !matches!(role, Role::FailedAt | Role::CancelledAt));
+    if let Some(locked_at) = layout.columns.remove(&Role::LockedAt) {
+        layout.columns.entry(Role::StartedAt).or_insert(locked_at);
+    }
+    // An outbox counts recorded failures only, and an expired message keeps its place.
+    let counts_failures =
+        layout.has(Role::DoneAt) || layout.column(Role::Attempts).is_some_and(|c| fits(c, "retr fail"));
+    let count = if counts_failures { AttemptsCount::Failures } else { AttemptsCount::Claims };
+    let count = *layout.attempts_count.get_or_insert(count);
+    let fencing = match (layout.has(Role::LeaseToken), layout.has(Role::Attempts)) {
+        (true, _) => Fencing::Token,
+        (false, true) if count == AttemptsCount::Claims => Fencing::HolderAttempts,
+        _ => Fencing::None,
+    };
+    if layout.fencing.is_none() && fencing != Fencing::None {
+        layout.late_result = Some(LATE_RESULT.to_owned());
+    }
+    layout.fencing.get_or_insert(fencing);
+}

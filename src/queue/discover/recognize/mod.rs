@@ -1,0 +1,131 @@
+//! Recognizes queues in tables that no profile describes. `docs/profiles.md` says by which rules.
+//!
+//! `names` gives roles to columns, and `sample` reads rows. From those, `guess` makes a layout, with `states` for the
+//! words and `clocks` for the times. `score` says whether the table is a queue at all. These rules do no I/O.
+
+mod channel;
+mod clocks;
+mod draft;
+mod guess;
+mod mistakes;
+mod names;
+mod questions;
+mod sample;
+mod score;
+mod states;
+mod suggest;
+
+use futures_util::future::join_all;
+use tokio::try_join;
+
+use crate::postgres::{Error, Session};
+use crate::queue::profile::{Layout, Profile, Shape};
+use crate::text::{clean, sql_name};
+use channel::Statements;
+pub(crate) use draft::Draft;
+pub(in crate::queue) use draft::{clocks_of, name_state_column};
+pub(crate) use mistakes::find_mistakes;
+pub(in crate::queue) use sample::ServerTime;
+pub use suggest::read_table_shape;
+
+/// Number of tables whose columns are read.
+const MAX_LISTED: i64 = 300;
+/// Number of tables whose rows are sampled.
+const MAX_SAMPLED: usize = 20;
+
+/// The tables of a database that look like queues, the most likely first.
+#[derive(Debug, Default)]
+pub(crate) struct Candidates {
+    pub drafts: Vec<Draft>,
+    /// Tables that look like queues by their columns, each with the reason why its rows weren't read.
+    pub unread: Vec<(String, Error)>,
+    /// Whether there are more likely tables than were looked at.
+    pub is_cut: bool,
+}
+
+impl Candidates {
+    /// Looks at all tables except those that `is_known` accepts, by schema and name. `is_alone` says that the database
+    /// has no known queue.
+    pub(crate) async fn find(
+        session: &Session,
+        is_known: &(dyn Fn(&str, &str) -> bool + Sync),
+        is_alone: bool,
+    ) -> Result<Self, Error> {
+        let listed = Shape::list_likely(session, score::TELLING_TABLES, names::TELLING_COLUMNS, MAX_LISTED);
+        let (listed, statements) = try_join!(listed, Statements::read(session))?;
+        let by_names = |shape: Shape| {
+            let is_claimed = statements.claim_from(&shape.table);
+            (score::weigh(&shape, &names::assign(&shape, true), &[], is_claimed).points, shape)
+        };
+        let listed = listed.into_iter().filter(|shape| !is_known(&shape.schema, &shape.table));
+        let mut likely: Vec<_> =
+            listed.map(by_names).filter(|(points, _)| *points >= score::CLOSE).collect();
+        likely.sort_by_key(|(points, _)| std::cmp::Reverse(*points));
+        let is_cut = likely.get(MAX_SAMPLED).is_some_and(|(points, _)| *points >= score::SURE);
+        likely.truncate(MAX_SAMPLED);
+        let look = async |(points, mut shape): (i32, Shape)| {
+            let table = clean(&format!("{}.{}", sql_name(&shape.schema), sql_name(&shape.table)));
+            let draft = async {
+                shape.add_details(session).await?;
+                Draft::guess(session, shape, &statements).await
+            };
+            draft.await.map_err(|error| (points, table, error))
+        };
+        let mut found = Self { is_cut, ..Self::default() };
+        for draft in join_all(likely.into_iter().map(|one| Box::pin(look(one)))).await {
+            match draft {
+                Ok(draft) => found.drafts.extend(Some(draft).filter(Draft::comes_close)),
+                Err((.., error)) if error.is_session_lost() => return Err(error),
+                // Its state words might have given it the last point.
+                Err((points, table, error)) => {
+                    found.unread.extend((points >= score::SURE - 1).then_some((table, error)))
+                }
+            }
+        }
+        found.drafts.sort_by_key(|draft| (draft.doubt().is_some(), std::cmp::Reverse(draft.points())));
+        let is_alone = is_alone && found.sure().count() <= 1;
+        found.drafts.iter_mut().for_each(|draft| draft.find_channel(&statements, is_alone));
+        Ok(found)
+    }
+
+    /// The tables that pgwake would open by itself.
+    pub(crate) fn sure(&self) -> impl Iterator<Item = &Draft> {
+        self.drafts.iter().filter(|draft| draft.doubt().is_none())
+    }
+}
+
+impl Draft {
+    /// Guesses how to read a table that somebody has named, as in SQL. `None`: there's no such table.
+    pub(crate) async fn of_table(session: &Session, name: &str) -> Result<Option<Self>, Error> {
+        let (shape, statements) = try_join!(Shape::find(session, name), Statements::read(session))?;
+        let Some(shape) = shape else { return Ok(None) };
+        let mut draft = Self::guess(session, shape, &statements).await?;
+        draft.find_channel(&statements, false);
+        draft.choose_name(&|name| crate::queue::profile::BUILTIN.iter().any(|(known, _)| *known == name));
+        Ok(Some(draft))
+    }
+
+    /// The draft of a profile that names columns. `None` for a profile in SQL, and if the table is gone.
+    pub(crate) async fn of_profile(session: &Session, profile: &Profile) -> Result<Option<Self>, Error> {
+        let Some(layout) = profile.layout.as_deref() else { return Ok(None) };
+        let Some(shape) = Shape::find(session, &profile.relation()).await? else { return Ok(None) };
+        let (name, schema) = (Some(profile.name.clone()), Some(profile.schema.clone()));
+        let layout = Layout { name, schema, table: profile.table.clone(), ..layout.clone() };
+        Self::of_layout(session, shape, &layout).await.map(Some)
+    }
+}
+
+/// The channel that the table's triggers or the sessions show.
+pub(super) async fn find_channel(session: &Session, shape: &Shape) -> Result<Option<String>, Error> {
+    Ok(channel::find(shape, &Statements::read(session).await?, false).map(|(name, _)| name))
+}
+
+/// Adds to `[times]` what the rows show about the columns that it doesn't name.
+pub(super) async fn settle_clocks(
+    session: &Session,
+    shape: &Shape,
+    layout: &mut Layout,
+) -> Result<(), Error> {
+    layout.times = Draft::of_layout(session, shape.clone(), layout).await?.layout().times.clone();
+    Ok(())
+}

@@ -1,0 +1,247 @@
+//! Guesses the meaning of each column from its name and type.
+
+use crate::queue::profile::{Column, Kind, Layout, Role, Shape, squash, usual_state};
+
+/// Whether a name fits one of these patterns, which are separated by spaces. A pattern is made of parts that `+`
+/// joins. Each must be in the name: `^` at its start, `$` at its end, `!` not at all. Case and underscores don't count.
+pub(super) fn fits(name: &str, patterns: &str) -> bool {
+    place(name, patterns).is_some()
+}
+
+/// The position of the first pattern that fits.
+fn place(name: &str, patterns: &str) -> Option<usize> {
+    let name = squash(name);
+    let has = |part: &str| match (part.strip_prefix('^'), part.strip_suffix('$')) {
+        (Some(start), Some(_)) => name == start.trim_end_matches('$'),
+        (Some(start), None) => name.starts_with(start),
+        (None, Some(end)) => name.ends_with(end),
+        (None, None) => name.contains(part),
+    };
+    let holds = |part: &str| part.strip_prefix('!').map_or_else(|| has(part), |part| !has(part));
+    patterns.split(' ').position(|pattern| pattern.split('+').all(holds))
+}
+
+const LEASE: &str = "lock+!block lease claim reserv process hold held visib hidden ownership";
+const END: &str = "until expir timeout deadline till$ end$ endsat$ endat$";
+/// A time that says nothing about the state of a job.
+const ASIDE: &str =
+    "updat modif chang heartbeat prev ^first ^latest+!attempt ^last+!lock+!attempt+!tried+!start+!claim";
+const EXPIRY: &str = "expir deadline ttl valid keep retain purge timeout";
+const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+!executed executiontime processat \
+                   processafter retry+!last ^due+!date visible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
+                   deliverat performat fireat sendat publishat dispatchat attemptat after$";
+const LOCKED: &str = "lock+!block+!unlock claim reserv picked taken acquir fetched leased dequeu checkedout pulled \
+                      processingat processingsince processingstart";
+const STARTED: &str =
+    "started ^starttime$ began begun runningat lastattempt latestattempt lasttried attemptedat";
+const SENT: &str = "sent+!consent+!present sended published dispatched relayed delivered";
+const DONE: &str = "processed complet ^done doneat handled consumed acked acknowledged executed synced";
+const SUCCESS: &str = "succe";
+/// Names of markers that end a job in some other way.
+const OUT: &str =
+    "archiv skip expired suppress paus ignor disabl invalid parked quarantin supersed abort obsolete";
+const FINISHED: &str = "finish endedat ^endtime$ finalized";
+const FAILED: &str = "fail dead+!deadline discard errored abandon gaveup poison";
+const CREATED: &str = "creat insert enqueu queued added occurred submitted received requested publication \
+                       ^timestamp$ ^ts$";
+/// Names of numbers that may count from 1970.
+const EPOCH: &str = "at$ atms$ on$ time$ timems$ until$ untilms$ after$ epoch unix millis ts$ timestamp ^vt$ \
+                     ^created$ expires$ expiry$ ^time+ed$";
+
+const NEGATED: &str = "^un ^isun ^not ^isnot ^should ^can ^auto ^allow";
+const COUNT: &str = "attempt retr tries trycount sendcount failcount failurecount failures errorcount deliverycount \
+                     receivecount readct runcount";
+const LIMIT: &str = "max limit";
+const LEFT: &str = "left remain";
+const NO_COUNT: &str = "delay interval backoff after at$ ms$ sec id$ policy";
+
+const HOLDER: &str = "lockedby lockby claimedby leasedby takenby pickedby reservedby processingby heldby \
+                      acquiredby lockowner leaseowner claimowner leaseholder lockholder worker+!type+!class+!pool \
+                      consumerid processorid executor runnerid instanceid nodeid ^owner$";
+const TOKEN: &str = "leasetoken claimtoken locktoken claimid leaseid lockid fencing";
+const ERROR: &str = "lasterror errormessage errormsg ^error$ lastfailure failurereason failreason failedreason \
+                     failuremessage exception errmsg lasterr error";
+const PAYLOAD: &str = "payload args argument params serialized ^data$ jobdata taskdata eventdata body ^message$ \
+                       content+!type ^input ^event$";
+const JOB_TYPE: &str = "jobtype ^type$ ^kind$ topic ^task$ taskname tasktype jobname jobclass jobkind eventtype \
+                        eventname messagetype handler ^queue$ queuename destination routingkey ^name$";
+
+/// Columns that make a table worth a closer look, as a regular expression for the server.
+pub(super) const TELLING_COLUMNS: &str = "stat(us|e)|attempt|retr|tries|lock|lease|claim|reserved|payload|error|\
+                                          process|publish|sent|dispatch|complet|finish|done|run_?a|schedul|availab";
+
+pub(super) fn is_expiry(name: &str) -> bool {
+    fits(name, EXPIRY)
+}
+
+pub(super) fn is_aside(name: &str) -> bool {
+    fits(name, ASIDE)
+}
+
+pub(super) fn is_sent(name: &str) -> bool {
+    fits(name, SENT)
+}
+
+pub(super) fn is_lease_end(name: &str) -> bool {
+    fits(name, LEASE) && fits(name, END)
+}
+
+/// Whether a column may hold times. For a number, its values decide later.
+pub(super) fn may_hold_times(column: &Column) -> bool {
+    column.kind.is_time() || column.kind.is_number() && fits(&column.name, EPOCH)
+}
+
+/// The column that counts the attempts that a job has left.
+pub(super) fn attempts_left(shape: &Shape) -> Option<&Column> {
+    shape.columns.iter().find(|c| c.kind == Kind::Integer && fits(&c.name, COUNT) && fits(&c.name, LEFT))
+}
+
+/// A flag that says whether a job that has ended was a success.
+pub(super) fn success_flag(shape: &Shape) -> Option<&Column> {
+    shape.columns.iter().find(|c| c.kind == Kind::Bool && fits(&c.name, SUCCESS) && !fits(&c.name, NEGATED))
+}
+
+/// Whether a column may mark rows that no worker takes, for a reason that has no role.
+pub(super) fn may_take_rows_out(column: &Column) -> bool {
+    (column.kind == Kind::Bool || column.kind.is_time() && starts_unset(column)) && fits(&column.name, OUT)
+}
+
+/// Gives roles to the columns. Without `with_status`, only marker columns say what state a row is in.
+pub(super) fn assign(shape: &Shape, with_status: bool) -> Layout {
+    let (schema, table) = (Some(shape.schema.clone()), shape.table.clone());
+    let layout = Layout { schema, table, is_guessed: true, ..Layout::default() };
+    let mut roles = Roles { shape, layout };
+    shape.key.iter().for_each(|name| roles.layout.add(Role::Id, name));
+    if shape.key.is_empty() {
+        roles.take(Role::Id, "^id$", |_| true);
+    }
+    if let Some(status) = state_column(shape).filter(|_| with_status) {
+        roles.layout.add(Role::Status, &status.name);
+    }
+    roles.take_times();
+    roles.take_booleans();
+    roles.take_others();
+    roles.layout
+}
+
+fn state_column(shape: &Shape) -> Option<&Column> {
+    const OF_OTHERS: &str =
+        "http response code prev last old reason statusmessage detail text payment order";
+    let usual_words = |column: &Column| {
+        let default = column.default_value();
+        let words = column.labels.iter().chain(&column.common).chain(&default);
+        words.filter(|word| usual_state(word).is_some()).count()
+    };
+    let is_exact = |column: &Column| fits(&column.name, "^status$ ^state$");
+    let can_be = |column: &&Column| {
+        let is_of_others =
+            fits(&column.name, OF_OTHERS) && (column.kind == Kind::Integer || usual_words(column) < 2);
+        let fits_kind = matches!(column.kind, Kind::Text | Kind::Enum | Kind::Integer);
+        let is_named = fits(&column.name, "status state+!statement stage phase") && !is_of_others;
+        is_named && (fits_kind || is_exact(column) && column.kind == Kind::Bool)
+    };
+    let weight = |column: &&Column| {
+        (
+            !fits(&column.name, OF_OTHERS),
+            usual_words(column).min(2),
+            is_exact(column),
+            column.kind != Kind::Integer,
+        )
+    };
+    shape.columns.iter().rev().filter(can_be).max_by_key(weight)
+}
+
+struct Roles<'a> {
+    shape: &'a Shape,
+    layout: Layout,
+}
+
+impl<'a> Roles<'a> {
+    /// A column of the key may have a second role.
+    fn free(&self) -> impl Iterator<Item = &'a Column> + use<'a, '_> {
+        let is_free =
+            |name: &str| self.layout.roles().all(|(role, taken)| taken != name || role == Role::Id);
+        self.shape.columns.iter().filter(move |column| is_free(&column.name))
+    }
+
+    /// Gives the role to the column that fits the earliest pattern, unless the role is taken.
+    fn take(&mut self, role: Role, patterns: &str, accepts: impl Fn(&Column) -> bool) {
+        let fitting = self.free().filter(|column| accepts(column));
+        let fitting = fitting.filter_map(|column| Some((place(&column.name, patterns)?, column)));
+        let best = fitting.min_by_key(|(place, _)| *place);
+        if let Some((_, column)) = best.filter(|_| !self.layout.has(role)) {
+            self.layout.add(role, &column.name);
+        }
+    }
+
+    fn take_times(&mut self) {
+        let is_time = |c: &Column| may_hold_times(c) && !is_aside(&c.name);
+        let is_event = |c: &Column| is_time(c) && !is_expiry(&c.name) && !is_lease_end(&c.name);
+        let is_marker = |c: &Column| is_event(c) && !fits(&c.name, "^next schedul") && starts_unset(c);
+        let has_status = self.layout.has(Role::Status);
+        self.take(Role::LockedUntil, LEASE, |c| is_time(c) && is_lease_end(&c.name));
+        let due: Vec<&Column> = self.free().filter(|c| is_event(c) && fits(&c.name, DUE)).collect();
+        due.iter().for_each(|column| self.layout.add(Role::RunAt, &column.name));
+        self.take(Role::LockedAt, LOCKED, is_marker);
+        self.take(Role::StartedAt, STARTED, is_marker);
+        self.take(Role::FailedAt, FAILED, is_marker);
+        self.take(Role::CancelledAt, "cancel", is_marker);
+        self.take(Role::DeletedAt, "deleted", is_marker);
+        self.take(Role::FinishedAt, FINISHED, is_marker);
+        // Beside a state column, applications also set such a time when a job has failed.
+        self.take(if has_status { Role::FinishedAt } else { Role::DoneAt }, DONE, is_marker);
+        self.take(Role::DoneAt, SENT, is_marker);
+        self.take(Role::DoneAt, SUCCESS, |c| is_marker(c) && !has_status);
+        self.take(Role::CreatedAt, CREATED, |c| is_event(c) && !starts_unset(c));
+        self.take(Role::CreatedAt, CREATED, is_event);
+        let is_now = |c: &Column| c.default.as_deref().is_some_and(|sql| fits(sql, "now timestamp"));
+        self.take(Role::CreatedAt, "", |c| is_event(c) && is_now(c));
+    }
+
+    fn take_booleans(&mut self) {
+        let is_flag = |c: &Column| c.kind == Kind::Bool && !fits(&c.name, NEGATED);
+        let done = format!("{DONE} done$ {SENT} finished ^received$ {SUCCESS}");
+        // A flag says more than a time beside it, which may be set for other reasons.
+        if !self.layout.has(Role::Status) && self.free().any(|c| is_flag(c) && fits(&c.name, &done)) {
+            let time = self.layout.columns.remove(&Role::DoneAt);
+            self.layout.columns.extend(time.map(|time| (Role::FinishedAt, time)));
+            self.take(Role::DoneAt, &done, is_flag);
+        }
+        self.take(
+            Role::LockedAt,
+            "locked picked processing running claimed inprogress reserved taken",
+            is_flag,
+        );
+        self.take(Role::FailedAt, "failed dead+!deadline poison", is_flag);
+        self.take(Role::CancelledAt, "cancel", is_flag);
+        self.take(Role::DeletedAt, "deleted", is_flag);
+    }
+
+    fn take_others(&mut self) {
+        let is_count =
+            |c: &Column| c.kind == Kind::Integer && !fits(&c.name, NO_COUNT) && !fits(&c.name, LEFT);
+        let is_name = |c: &Column| matches!(c.kind, Kind::Text | Kind::Uuid | Kind::Integer);
+        let is_token = |c: &Column| matches!(c.kind, Kind::Text | Kind::Uuid);
+        let is_content = |c: &Column| matches!(c.kind, Kind::Text | Kind::Data);
+        self.take(Role::MaxAttempts, COUNT, |c| is_count(c) && fits(&c.name, LIMIT));
+        self.take(Role::Attempts, COUNT, |c| is_count(c) && !fits(&c.name, LIMIT));
+        self.take(Role::LeaseToken, TOKEN, is_token);
+        if self.layout.has(Role::LockedUntil) {
+            self.take(Role::LeaseToken, "^token$", is_token);
+        }
+        self.take(Role::LockedBy, HOLDER, |c| is_name(c) && starts_unset(c));
+        self.take(Role::LastError, ERROR, is_content);
+        self.take(Role::Payload, PAYLOAD, is_content);
+        self.take(Role::JobType, JOB_TYPE, |c| matches!(c.kind, Kind::Text | Kind::Enum));
+        self.take(Role::Key, "^key$ ^messagekey$ ^dedupekey$", |c| c.kind == Kind::Text);
+        self.take(Role::IdempotencyKey, "^idempotencykey$", is_token);
+    }
+}
+
+/// Whether a new row has no value in this column.
+pub(super) fn starts_unset(column: &Column) -> bool {
+    match column.default_value() {
+        Some(value) => column.not_null && (value.is_empty() || value == "0"),
+        None => !column.not_null && column.default.as_deref().is_none_or(|sql| sql.starts_with("NULL")),
+    }
+}

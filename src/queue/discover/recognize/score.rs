@@ -1,0 +1,101 @@
+//! Weighs whether a table is a queue. Orders and tickets have a state, too, but no parts for workers.
+
+use super::names::{attempts_left, fits, is_sent};
+use crate::model::JobState;
+use crate::queue::profile::{Layout, Role, Shape, is_set_by_people};
+
+/// A table with this many points is opened.
+pub(super) const SURE: i32 = 5;
+/// A table with this many points is mentioned.
+pub(super) const CLOSE: i32 = 2;
+
+/// Tables that are worth a closer look, as a regular expression for the server.
+pub(super) const TELLING_TABLES: &str = "job|queue|outbox|inbox|task|work|messag|event|deliver|hook";
+
+/// What the rows of a table are, by the end of its name, if they aren't jobs.
+const RECORDS: &str = "order$ invitation$ invite$ ticket$ payment$ user$ account$ subscription$ invoice$ booking$ \
+                       application$ session$ token$ verification$ otp$ code$ migration$ log$ history$ audit$ \
+                       archive$ deadletter$ dlq$ attempt$ posting$ listing$ post$ transaction$ reset$ challenge$ \
+                       lock$ setting$ config$ definition$ schedule$ result$ stat$ metric$ ^failed ^dead ^completed";
+/// Columns that people fill in or read.
+const FOR_PEOPLE: &str = "^title$ assignee assignedto reporter salary company price amount currency password \
+                          firstname lastname duedate approv reviewer reviewed codehash ^otp ^readat$ ^isread$";
+const RECURRING: &str = "cron+!id$+!key+!secret+!token lastrun";
+
+pub(super) struct Score {
+    pub points: i32,
+    /// The strongest reason against it.
+    pub doubt: Option<&'static str>,
+}
+
+pub(super) fn is_queue_by_name(table: &str) -> bool {
+    fits(table, "queue$ queues$ outbox$")
+}
+
+/// `words` are those of the state column. `is_claimed` says that a session takes its rows with SKIP LOCKED.
+pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed: bool) -> Score {
+    let singular = shape.table.to_lowercase().trim_end_matches('s').to_owned();
+    let is_named = |role, patterns| layout.all(role).iter().any(|name| fits(name, patterns));
+    let has_word = |state| !layout.words(state).is_empty();
+    let for_workers = [
+        (2, layout.has(Role::Attempts) || attempts_left(shape).is_some()),
+        (1, layout.has(Role::MaxAttempts)),
+        (2, [Role::LockedAt, Role::LockedUntil, Role::LeaseToken].iter().any(|role| layout.has(*role))),
+        (1, is_named(Role::LockedBy, "lock claim lease workerid workername")),
+        (1, layout.has(Role::RunAt)),
+        (
+            1,
+            is_named(
+                Role::RunAt,
+                "^run ^next+!bill availab notbefore execut process retry visib ^send ^deliver",
+            ),
+        ),
+        (1, layout.has(Role::LastError)),
+        (1, layout.has(Role::Payload)),
+        (1, is_named(Role::Payload, "payload args serialized")),
+        (1, is_named(Role::JobType, "job task topic event messagetype handler queue")),
+        (1, has_word(JobState::Ready) && has_word(JobState::Failed)),
+        (
+            1,
+            is_named(Role::DoneAt, "process handled consumed")
+                || layout.column(Role::DoneAt).is_some_and(is_sent),
+        ),
+        (1, layout.has(Role::DoneAt) && is_queue_by_name(&shape.table)),
+        (1, layout.has(Role::StartedAt) && layout.has(Role::FinishedAt)),
+        (2, shape.code.iter().any(|code| fits(&code.text, "notify"))),
+        (5, is_claimed),
+    ];
+    let of_name = [
+        (3, "queue outbox job$ workitem"),
+        (2, "job task inbox"),
+        (1, "work messag event deliver mail hook"),
+    ];
+    let of_name = of_name.into_iter().find(|(_, patterns)| fits(&singular, patterns));
+    let columns = |patterns| shape.columns.iter().filter(|column| fits(&column.name, patterns)).count();
+    // `success = false` is an attempt that failed, unless something says when to try again.
+    let has_only_results = is_named(Role::DoneAt, "succe")
+        && ![Role::Status, Role::LockedAt, Role::LockedUntil].iter().any(|role| layout.has(*role))
+        && layout.column(Role::RunAt).is_none_or(|due| layout.column(Role::CreatedAt) == Some(due));
+    let against = [
+        (4, has_only_results, "its rows record results"),
+        (
+            4,
+            fits(&singular, RECORDS) && !fits(&singular, "outbox+!log+!archive+!history+!dead"),
+            "its name",
+        ),
+        (4, columns(RECURRING) > 0, "it looks like a list of schedules"),
+        (3, words.iter().any(|word| is_set_by_people(word) && word != "todo"), "people set its states"),
+        (2, columns(FOR_PEOPLE) > 0 && !is_queue_by_name(&shape.table), "it has columns for people"),
+        (2, columns(FOR_PEOPLE) > 1, "it has columns for people"),
+    ];
+    let parts: i32 = for_workers.iter().filter(|(_, holds)| *holds).map(|(points, _)| points).sum();
+    let against: Vec<_> = against.into_iter().filter(|(_, holds, _)| *holds).collect();
+    let lost: i32 = against.iter().map(|(points, ..)| points).sum();
+    let has_state = layout.has(Role::Status) as i32;
+    let points = parts + of_name.map_or(0, |(points, _)| points) - lost;
+    Score {
+        // Any table with a state column comes close enough to be named, if nothing speaks against it.
+        points: if lost == 0 { points.max(has_state * CLOSE) } else { points },
+        doubt: against.first().map(|(.., why)| *why).or((points < SURE).then_some("few parts for workers")),
+    }
+}

@@ -1,0 +1,42 @@
+//! Collects the statements of a queue from those who run them.
+
+use crate::postgres::{Error, Session};
+use crate::queue::observe::place_states;
+use crate::queue::plans::MissingFigures;
+use crate::queue::sql::{Builder, LibraryBuilder, Statements};
+use crate::queue::{Inner, Queue};
+
+impl Statements {
+    pub(super) fn build(builder: &LibraryBuilder<'_>, missing: &MissingFigures) -> Self {
+        let all = builder.with_actions(builder.monitor_statements(missing), missing);
+        if builder.p.library.is_some() {
+            return all;
+        }
+        let plain = Builder { p: builder.p, types: builder.types };
+        plain.with_work(plain.with_plain_figures(all, missing))
+    }
+}
+
+impl Queue {
+    /// The same queue for a table whose indexes are too slow, as they are with a million dead rows.
+    pub(crate) async fn without_indexes(&self, session: &Session) -> Result<Self, Error> {
+        let (builder, old) = (self.builder(), &*self.inner);
+        let mut missing = old.missing.clone();
+        let figures = builder.trials().into_iter().map(|(figure, _)| figure);
+        missing.avoid_indexes(figures, "counting takes the server too long");
+        place_states(session, &builder, &mut missing).await?;
+        Ok(Self::of(Inner {
+            sql: Statements::build(&builder, &missing),
+            missing,
+            profile: old.profile.clone(),
+            library: old.library.clone(),
+            pauses: old.pauses.clone(),
+            types: old.types.clone(),
+            completed: old.completed.clone(),
+            sequence: old.sequence.clone(),
+            refused: Default::default(),
+            postponed: Default::default(),
+            ..*old
+        }))
+    }
+}

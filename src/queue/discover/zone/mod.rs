@@ -1,0 +1,73 @@
+//! The zone of times that are stored without one. `docs/time-zones.md` has the rules.
+//!
+//! `probe` reads a table's latest times, `evidence` says what they show, and `watch` chooses a zone when the queue is
+//! opened. The functions here look again.
+
+mod evidence;
+mod offsets;
+mod probe;
+mod watch;
+
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use evidence::Evidence;
+pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneWatch};
+
+/// How long a command waits for new rows, if the newest one may have been written just now in another zone.
+pub(crate) const SECOND_LOOK: Duration = Duration::from_secs(4);
+/// Where finished jobs are deleted, a row may be there only for a moment.
+const BETWEEN_LOOKS: Duration = Duration::from_millis(200);
+
+/// Why a lease that reads as expired may be live.
+#[derive(Debug, Default)]
+pub(crate) struct LeaseDoubt {
+    /// Leases may end this many seconds later than they read. Infinite if the zone isn't known at all.
+    pub seconds: f64,
+    /// The reason, and what to set. With no seconds, it's only a hint.
+    pub why: Option<String>,
+}
+
+impl Queue {
+    /// Whether the rows now call for another zone, so that the queue must be opened again. If more rows could
+    /// show that, it waits for them until `until`.
+    pub(crate) async fn has_other_zone(&self, session: &Session, until: Instant) -> Result<bool, Error> {
+        let Some(watch) = &self.inner.completed.zone else { return Ok(false) };
+        match look_until(session, watch, until).await {
+            Ok(evidence) => Ok(watch.choose(&evidence) != watch.choice),
+            Err(e) if e.is_session_lost() => Err(e),
+            Err(_) => Ok(false),
+        }
+    }
+
+    pub(crate) async fn lease_doubt(&self, session: &Session) -> Result<LeaseDoubt, Error> {
+        let Some(watch) = &self.inner.completed.zone else { return Ok(LeaseDoubt::default()) };
+        let evidence = look_until(session, watch, Instant::now() + SECOND_LOOK).await?;
+        let used = match (watch.choose(&evidence), watch.choice.clone()) {
+            (Choice::Unknown(why), _) | (_, Choice::Unknown(why)) => {
+                return Ok(LeaseDoubt { seconds: f64::INFINITY, why: Some(why) });
+            }
+            (_, Choice::Zone(at)) => evidence.offsets[at],
+        };
+        let possible = evidence.possible().into_iter().map(|at| evidence.offsets[at]);
+        let western = possible.filter(|offset| *offset < used).min();
+        let why = western.or(evidence.hint_west_of(used)).map(|offset| {
+            format!("the rows don't settle their time zone; {}", watch.advice(&evidence, offset))
+        });
+        Ok(LeaseDoubt { seconds: western.map_or(0.0, |offset| f64::from(used - offset)), why })
+    }
+}
+
+async fn look_until(session: &Session, watch: &ZoneWatch, until: Instant) -> Result<Evidence, Error> {
+    loop {
+        let evidence = watch.look(session).await?;
+        let Choice::Zone(at) = watch.choice else { return Ok(evidence) };
+        if !evidence.is_worth_waiting(evidence.offsets[at]) || Instant::now() + BETWEEN_LOOKS > until {
+            return Ok(evidence);
+        }
+        sleep(BETWEEN_LOOKS).await;
+    }
+}

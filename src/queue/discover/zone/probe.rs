@@ -1,0 +1,114 @@
+//! Reads the latest times of a table, at a cost that doesn't grow with the table.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+use tokio::join;
+use tokio_postgres::types::Type;
+
+use super::evidence::{Evidence, SEVERAL};
+use crate::postgres::{Error, Fields, Param, Session};
+use crate::queue::profile::{Kind, Shape};
+use crate::text::quote_literal;
+
+/// Rows with the highest keys.
+const NEWEST_ROWS: u32 = 200;
+/// Pages at the end of a table whose key doesn't count up.
+const LAST_PAGES: u32 = 64;
+/// The most rows to read where nothing puts them in order.
+const UNORDERED_ROWS: u32 = 5_000;
+
+/// $1 names of zones.
+const PRESENT: &str = "\
+select current_database()::text, date_part('epoch', now()),
+       array(select round(date_part('epoch', now() at time zone z.name) - date_part('epoch', now()))::int4
+             from unnest($1::text[]) with ordinality z(name, place) order by z.place)";
+
+/// The evidence for each table. It takes several looks to see rows arrive. They outlast a session, and the samplers and
+/// the actions, which each open the queue, must agree on the result.
+static SEEN: Mutex<BTreeMap<Source, Evidence>> = Mutex::new(BTreeMap::new());
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Source {
+    server: String,
+    database: String,
+    rows: String,
+}
+
+/// Statements that each return a few times.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Probe {
+    rows: String,
+    heartbeats: Option<String>,
+}
+
+impl Probe {
+    /// `time` is an expression over the row `t`.
+    pub(super) fn new(shape: &Shape, time: &str) -> Self {
+        Self { rows: latest(time, &format!("({}) t", newest_rows(shape))), heartbeats: None }
+    }
+
+    /// `workers` is the profile's `workers.select`.
+    pub(super) fn add_heartbeats(&mut self, workers: &str) {
+        let rows = format!("(select * from ({workers}) w(a, b, c, d, seen) limit {NEWEST_ROWS}) w");
+        self.heartbeats = Some(latest("w.seen", &rows));
+    }
+
+    /// Takes one more look, and returns the evidence of all looks. A table that's locked or slow adds nothing.
+    pub(super) async fn look(&self, session: &Session, zones: &[String]) -> Result<Evidence, Error> {
+        let params: [Param<'_>; 1] = [(&zones, Type::TEXT_ARRAY)];
+        let (present, rows, heartbeats) = join!(
+            session.query_one(PRESENT, &params),
+            read_times(session, Some(&self.rows)),
+            read_times(session, self.heartbeats.as_deref())
+        );
+        let (present, mut times) = (present?, rows?);
+        if let Some(times) = &mut times {
+            times.extend(heartbeats?.unwrap_or_default());
+            times.sort_by(|a, b| b.total_cmp(a));
+            times.truncate(SEVERAL);
+        }
+        let source = Source {
+            server: session.place().to_owned(),
+            database: present.field(0)?,
+            rows: self.rows.clone(),
+        };
+        let mut seen = SEEN.lock();
+        let evidence = seen.entry(source).or_default();
+        evidence.add(present.field(1)?, present.field(2)?, times);
+        Ok(evidence.clone())
+    }
+}
+
+async fn read_times(session: &Session, sql: Option<&str>) -> Result<Option<Vec<f64>>, Error> {
+    let Some(sql) = sql else { return Ok(None) };
+    match session.query(sql, &[]).await {
+        Ok(rows) => Ok(Some(rows.iter().map(|row| row.field(0)).collect::<Result<_, _>>()?)),
+        Err(e) if e.is_session_lost() => Err(e),
+        Err(_) => Ok(None),
+    }
+}
+
+fn latest(time: &str, rows: &str) -> String {
+    format!(
+        "select date_part('epoch', m.at) from (select {time} as at from {rows}) m\n\
+         where isfinite(m.at) order by 1 desc limit {SEVERAL}"
+    )
+}
+
+fn newest_rows(shape: &Shape) -> String {
+    let relation = shape.relation();
+    match shape.key.first().and_then(|name| shape.column(name)) {
+        Some(key) if key.kind == Kind::Integer => {
+            format!("select * from {relation} t order by {} desc limit {NEWEST_ROWS}", key.sql())
+        }
+        Some(_) => format!(
+            "select * from {relation} t where t.ctid >= (select format('(%s,0)', greatest(0,\n  \
+             pg_relation_size({}::regclass) / current_setting('block_size')::int8 - {LAST_PAGES}))::tid)\n\
+             limit {UNORDERED_ROWS}",
+            quote_literal(&relation)
+        ),
+        // It may be a view, which has no pages.
+        None => format!("select * from {relation} limit {UNORDERED_ROWS}"),
+    }
+}

@@ -1,0 +1,199 @@
+//! Chooses the zone in which a queue's times are read, and notices when the rows contradict it.
+
+use super::evidence::Evidence;
+use super::offsets;
+use super::probe::Probe;
+use crate::postgres::{Error, Fields, Session};
+use crate::queue::profile::{Clock, Column, Library, Profile, Shape};
+use crate::text::{clean, quote_literal};
+
+const UTC: &str = "UTC";
+/// PostgreSQL's error for a zone that it doesn't know.
+const INVALID_PARAMETER: &str = "22023";
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::queue) enum Choice {
+    /// A position among the zones in question.
+    Zone(usize),
+    /// With the reason, and what to set.
+    Unknown(String),
+}
+
+/// What holds while the rows allow more than one zone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum InDoubt {
+    /// The first zone, unless the rows point to the other.
+    Usual,
+    /// The first zone, because there was other evidence for it.
+    First,
+    Unknown(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::queue) struct ZoneWatch {
+    probe: Probe,
+    /// The zones in question.
+    zones: Vec<String>,
+    in_doubt: InDoubt,
+    server_zone: String,
+    /// Where a person sets the zone.
+    setting: String,
+    /// How the queue's statements read times.
+    pub choice: Choice,
+}
+
+impl ZoneWatch {
+    /// `column` never holds a future time.
+    pub(in crate::queue) async fn of_library(
+        session: &Session,
+        profile: &Profile,
+        library: &Library,
+        shape: &Shape,
+        column: &Column,
+        server_zone: &str,
+    ) -> Result<Self, Error> {
+        // Any zone will do for the SQL of the probe, because it takes times as they're stored.
+        let mut filled = library.clone();
+        filled.set_zone(Some(UTC.to_owned()));
+        let started = filled.job.started_at.filter(|sql| library.job.started_at.as_ref() == Some(sql));
+        let time = started
+            .map_or_else(|| column.sql(), |started| format!("greatest({}, {started})", column.sql()));
+        let mut probe = Probe::new(shape, &time);
+        if let Some(workers) = filled.workers
+            && holds(session, workers.only_if.as_deref()).await?
+        {
+            probe.add_heartbeats(&workers.select);
+        }
+        let mut watch = Self::new(profile, probe, server_zone);
+        let server = server_zone.to_owned();
+        match library.zone.clone() {
+            Some(zone) if zone == "server" => watch.zones = vec![server],
+            Some(zone) if library.is_zone_configured => watch.zones = vec![zone],
+            Some(zone) => watch.zones = vec![zone, server],
+            None => {
+                let name = clean(&column.name);
+                let why = format!("the time zone of {name} isn't known; set zone {}", watch.setting);
+                (watch.zones, watch.in_doubt) = (vec![server, UTC.to_owned()], InDoubt::Unknown(why));
+            }
+        }
+        watch.open(session).await
+    }
+
+    /// For a column of a profile of columns.
+    pub(in crate::queue) async fn of_column(
+        session: &Session,
+        profile: &Profile,
+        shape: &Shape,
+        watched: WatchedColumn<'_>,
+        server_zone: &str,
+    ) -> Result<Self, Error> {
+        let zone = if let Clock::Zone(zone) = watched.clock { zone } else { server_zone };
+        let mut time = watched.column.sql();
+        if watched.is_due {
+            time =
+                format!("case when {time} <= now() at time zone {} then {time} end", quote_literal(zone));
+        }
+        let mut watch = Self::new(profile, Probe::new(shape, &time), server_zone);
+        watch.zones = vec![zone.to_owned()];
+        if !watched.is_stated {
+            watch.zones.extend([UTC, server_zone].map(str::to_owned));
+        }
+        watch.in_doubt = match watched.clock {
+            Clock::Unknown => InDoubt::Usual,
+            _ => InDoubt::First,
+        };
+        watch.open(session).await
+    }
+
+    fn new(profile: &Profile, probe: Probe, server_zone: &str) -> Self {
+        let name = clean(profile.usual_name().split(':').next().unwrap_or_default());
+        let is_bare = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+        let setting = match (profile.is_guessed(), is_bare) {
+            (true, _) => "in a saved profile".to_owned(),
+            (false, true) => format!("under [limits.{name}]"),
+            (false, false) => format!("under [limits.{name:?}]"),
+        };
+        let server_zone = server_zone.to_owned();
+        Self {
+            probe,
+            zones: Vec::new(),
+            in_doubt: InDoubt::Usual,
+            server_zone,
+            setting,
+            choice: Choice::Zone(0),
+        }
+    }
+
+    async fn open(mut self, session: &Session) -> Result<Self, Error> {
+        match self.look(session).await {
+            Ok(evidence) => self.choice = self.choose(&evidence),
+            Err(e) if e.sqlstate() == Some(INVALID_PARAMETER) => {
+                let zone = clean(&self.zones[0]);
+                return Err(Error::NotApplicable(format!(
+                    "the server doesn't know the time zone {zone}; set zone {} to a name such as Europe/Berlin",
+                    self.setting
+                )));
+            }
+            Err(e) => return Err(e),
+        }
+        Ok(self)
+    }
+
+    /// The zone for the queue's statements. `None`: that of the session.
+    pub(in crate::queue) fn zone(&self) -> Option<String> {
+        let at = if let Choice::Zone(at) = self.choice { at } else { 0 };
+        self.zones.get(at).filter(|zone| *zone == UTC || **zone != self.server_zone).cloned()
+    }
+
+    pub(super) async fn look(&self, session: &Session) -> Result<Evidence, Error> {
+        self.probe.look(session, &self.zones).await
+    }
+
+    pub(super) fn choose(&self, evidence: &Evidence) -> Choice {
+        let is_first_wrong = evidence.offsets.first().is_none_or(|offset| evidence.contradicts(*offset));
+        match (&self.in_doubt, evidence.possible().as_slice()) {
+            (InDoubt::First, _) if !is_first_wrong => Choice::Zone(0),
+            (InDoubt::First, _) | (_, []) => Choice::Unknown(self.contradiction(evidence)),
+            (InDoubt::Unknown(why), [_, _, ..]) => Choice::Unknown(why.clone()),
+            (_, [at, ..]) => Choice::Zone(*at),
+        }
+    }
+
+    fn contradiction(&self, evidence: &Evidence) -> String {
+        match evidence.fitting_offset() {
+            Some(offset) => {
+                format!("the newest rows fit another time zone; {}", self.advice(evidence, offset))
+            }
+            None => "rows were created in the future, in any time zone; check the application's clock"
+                .to_owned(),
+        }
+    }
+
+    /// The setting for an application that writes times with this offset.
+    pub(super) fn advice(&self, evidence: &Evidence, offset: i32) -> String {
+        let known = evidence.offsets.iter().position(|other| *other == offset);
+        let name = known
+            .and_then(|at| self.zones.get(at))
+            .map_or_else(|| offsets::zone_name(offset), |zone| clean(zone));
+        format!(
+            "if the application writes {}, set zone = \"{name}\" {}",
+            offsets::describe(offset),
+            self.setting
+        )
+    }
+}
+
+/// The column that shows the zone of a profile of columns.
+pub(in crate::queue) struct WatchedColumn<'a> {
+    pub column: &'a Column,
+    pub clock: &'a Clock,
+    /// Whether the profile names its zone.
+    pub is_stated: bool,
+    /// Whether it holds due times, which may be in the future.
+    pub is_due: bool,
+}
+
+async fn holds(session: &Session, condition: Option<&str>) -> Result<bool, Error> {
+    let Some(condition) = condition else { return Ok(true) };
+    session.query_one(&format!("select ({condition}) is true"), &[]).await?.field(0)
+}

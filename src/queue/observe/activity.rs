@@ -1,0 +1,150 @@
+//! Reads which jobs can't start, keep coming back or are overdue. `Ok(None)` means that the queue has no such thing.
+
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use super::activity_plan::{ActivityPlan, Choice, ROWS};
+use crate::model::{
+    Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, Overdue, Repeater,
+    Repeats, Unclaimable, Ways,
+};
+use crate::postgres::{Error, Fields, Session};
+use crate::queue::profile::NO_TIME;
+use crate::queue::{Queue, shown_id};
+use crate::text::clean;
+use crate::text::error::headline;
+
+const MAX_GROUPS: i64 = 100;
+/// Number of jobs that are named.
+const NAMED: i64 = 5;
+
+impl Queue {
+    /// How the queue works, without the user's limits.
+    pub(crate) fn ways(&self) -> Ways {
+        let library = &self.inner.library;
+        let mover = library.mover.as_ref();
+        let is_refused =
+            |action: &JobAction| self.profile().is_guessed() || !library.action(*action).is_offered();
+        Ways {
+            library: self.profile().library_name().map(str::to_owned),
+            is_foreign: self.profile().library.is_some() || self.profile().schema != "pgwake",
+            always_wakes: library.always_wakes,
+            rescue: library.rescue.clone().map(|mut rescue| {
+                rescue.name = rescue.name.as_deref().map(clean);
+                rescue
+            }),
+            mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
+            lacks_lease_ends: library.lease.until == NO_TIME,
+            lease_assumption: self.profile().lease_assumption(),
+            lacks_due_times: self.lacks_due_times(),
+            refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
+            limits: Vec::new(),
+        }
+    }
+
+    pub(crate) async fn held_back(
+        &self,
+        session: &Session,
+        plan: &ActivityPlan,
+    ) -> Result<Option<HeldBack>, Error> {
+        let Some(source) = chosen(&plan.held_back)? else { return Ok(None) };
+        let rows = self
+            .query(session, &source.of_queue, &[(&ROWS, Type::INT8), (&MAX_GROUPS, Type::INT8)])
+            .await?;
+        let more = rows.len() as i64 >= MAX_GROUPS || self.may_miss(JobState::Ready);
+        let mut held = HeldBack { more, ..HeldBack::default() };
+        for row in &rows {
+            let (jobs, are_ready) = (whole(row, 0)?, row.field(1)?);
+            let waited_s = seconds(row, 2)?.unwrap_or(0.0);
+            held.more |= row.field::<bool>(5)?;
+            if let Some(why) = row.clean_text(4)? {
+                let example = row.text(3)?.as_deref().map(shown_id).unwrap_or_default();
+                held.unclaimable.push(Unclaimable { jobs, example, why });
+            } else if let Some(by) = obstacle(row, 6)? {
+                held.blocked.push(Blocked { jobs, are_ready, waited_s, by });
+            } else if are_ready {
+                held.oldest_free_s = held.oldest_free_s.or(Some(waited_s));
+            }
+        }
+        Ok(Some(held))
+    }
+
+    /// What keeps one waiting job from starting.
+    pub(crate) async fn hindrance(&self, session: &Session, id: &str) -> Result<Option<Hindrance>, Error> {
+        let choice = self.plan_held_back(session).await?;
+        let Some(source) = chosen(&choice)? else { return Ok(None) };
+        let rows = session.query(&source.of_job, &[(&id, Type::TEXT)]).await?;
+        let Some(row) = rows.first() else { return Ok(None) };
+        let blocked = obstacle(row, 1)?.filter(|by| by.job.as_deref() != Some(id)).map(Hindrance::Blocked);
+        Ok(row.clean_text(0)?.map(Hindrance::Unclaimable).or(blocked))
+    }
+
+    pub(crate) async fn repeats(&self, session: &Session) -> Result<Option<Repeats>, Error> {
+        let sql = &self.inner.sql.activity.repeats;
+        if sql.is_empty() {
+            return Ok(None);
+        }
+        let rows = self.query(session, sql, &[(&ROWS, Type::INT8), (&NAMED, Type::INT8)]).await?;
+        let repeater = |row: &Row| {
+            Ok(Repeater {
+                id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),
+                job_type: row.clean_text(1)?.unwrap_or_default(),
+                attempts: whole(row, 2)?,
+                lost_runs: whole(row, 3)?,
+                error: row.text(4)?.as_deref().map(headline).filter(|error| !error.is_empty()),
+            })
+        };
+        let jobs = rows.first().map_or(Ok(0), |row| whole(row, 5))?;
+        Ok(Some(Repeats { jobs, worst: rows.iter().map(repeater).collect::<Result<_, Error>>()? }))
+    }
+
+    pub(crate) async fn overdue(
+        &self,
+        session: &Session,
+        plan: &ActivityPlan,
+    ) -> Result<Option<Overdue>, Error> {
+        let Some(sql) = chosen(&plan.overdue)? else { return Ok(None) };
+        let row = session.query_one(sql, &[(&ROWS, Type::INT8)]).await?;
+        let jobs = whole(&row, 0)?;
+        Ok(Some(Overdue {
+            jobs,
+            more: jobs >= ROWS.unsigned_abs(),
+            longest_s: seconds(&row, 1)?.unwrap_or(0.0),
+        }))
+    }
+
+    /// Jobs per second that became due lately and are still ready. `None` if there are more than `cap`.
+    pub(crate) async fn became_due(&self, session: &Session, cap: i64) -> Result<Option<f64>, Error> {
+        let sql = &self.inner.sql.activity.became_due;
+        if sql.is_empty() {
+            return Ok(None);
+        }
+        let jobs: i64 = session.query_one(sql, &[(&cap, Type::INT8)]).await?.field(0)?;
+        Ok((jobs < cap).then(|| jobs as f64 / Attempts::RATE_SPAN_S))
+    }
+}
+
+pub(super) fn chosen<T>(choice: &Choice<T>) -> Result<Option<&T>, Error> {
+    choice.as_ref().map(Option::as_ref).map_err(Error::unasked)
+}
+
+/// A count. Null and negative numbers are 0.
+pub(in crate::queue) fn whole(row: &Row, at: usize) -> Result<u64, Error> {
+    Ok(row.field::<Option<i64>>(at)?.and_then(|n| u64::try_from(n).ok()).unwrap_or(0))
+}
+
+/// Seconds, unless they come from an infinite time.
+pub(super) fn seconds(row: &Row, at: usize) -> Result<Option<f64>, Error> {
+    Ok(row.field::<Option<f64>>(at)?.filter(|s| s.is_finite()).map(|s| (s.max(0.0) * 1e3).round() / 1e3))
+}
+
+fn obstacle(row: &Row, first: usize) -> Result<Option<Obstacle>, Error> {
+    let Some(what) = row.clean_text(first)? else { return Ok(None) };
+    Ok(Some(Obstacle {
+        what,
+        job: row.text(first + 1)?.as_deref().map(shown_id),
+        worker: row.clean_text(first + 2)?,
+        held_s: seconds(row, first + 3)?,
+        is_stuck: row.field(first + 4)?,
+    }))
+}

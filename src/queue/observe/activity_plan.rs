@@ -1,0 +1,131 @@
+//! Chooses how a queue's activity is read: the first statement of each kind that works here and has its index.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::places::explain_with_places;
+use super::sql::{HeldBackSource, HistorySource, OtherStatesSource};
+use crate::model::Trouble;
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use crate::queue::plans::{Affordable, flaw, relations, sizes, walk};
+
+/// Rows that are read from each source.
+pub(super) const ROWS: i64 = 1_000;
+
+/// For each kind, the statement or why there's none. `Ok(None)`: the queue has no such thing.
+#[derive(Clone, Debug)]
+pub(crate) struct ActivityPlan {
+    pub(in crate::queue) history: Choice<Arc<HistorySource>>,
+    /// Why a better source of attempts was passed over.
+    pub(super) better_history: Option<String>,
+    pub(in crate::queue) held_back: Choice<HeldBackSource>,
+    pub(in crate::queue) overdue: Choice<String>,
+    pub(in crate::queue) other_states: Choice<OtherStatesSource>,
+}
+
+pub(in crate::queue) type Choice<T> = Result<Option<T>, Trouble>;
+
+struct Trial<'a> {
+    sql: &'a str,
+    /// The key in the profile's `[index]`.
+    index: &'a str,
+    needs_order: bool,
+}
+
+impl Queue {
+    /// Fails if the table is locked or the server is slow, because then another try may choose differently.
+    pub(crate) async fn plan_activity(&self, session: &Session) -> Result<ActivityPlan, Error> {
+        let sql = &self.inner.sql.activity;
+        let (mut history, mut better_history) = (None, None);
+        for source in &sql.history {
+            let trial = source.trial.as_deref();
+            let trial = trial.map(|sql| Trial { sql, index: "history", needs_order: source.needs_order });
+            match self.objection(session, trial).await? {
+                Some(why) => better_history = better_history.or(Some(why)),
+                None => {
+                    history = Some(source.clone());
+                    break;
+                }
+            }
+        }
+        let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
+        let trial = overdue.map(|sql| Trial { sql, index: "mover", needs_order: false });
+        Ok(ActivityPlan {
+            history: match (history, &better_history) {
+                (None, Some(why)) => Err(why.clone()),
+                (history, _) => Ok(history),
+            },
+            better_history: better_history.as_ref().map(ToString::to_string),
+            held_back: self.plan_held_back(session).await?,
+            overdue: self.objection(session, trial).await?.map_or(Ok(overdue.cloned()), Err),
+            other_states: self.plan_other_states(session).await?,
+        })
+    }
+
+    async fn plan_other_states(&self, session: &Session) -> Result<Choice<OtherStatesSource>, Error> {
+        let mut last = None;
+        for source in &self.inner.sql.activity.other_states {
+            let trial = Trial { sql: &source.statement, index: "", needs_order: false };
+            last = self.objection(session, Some(trial)).await?;
+            if last.is_none() {
+                return Ok(Ok(Some(source.clone())));
+            }
+        }
+        Ok(last.map_or(Ok(None), Err))
+    }
+
+    pub(super) async fn plan_held_back(&self, session: &Session) -> Result<Choice<HeldBackSource>, Error> {
+        let mut first = None;
+        for source in &self.inner.sql.activity.held_back {
+            let trial = Trial { sql: &source.of_queue, index: "blockers", needs_order: false };
+            match self.objection(session, Some(trial)).await? {
+                None => return Ok(Ok(Some(source.clone()))),
+                why => first = first.or(why),
+            }
+        }
+        Ok(first.map_or(Ok(None), Err))
+    }
+
+    /// Why a statement can't be used.
+    async fn objection(
+        &self,
+        session: &Session,
+        trial: Option<Trial<'_>>,
+    ) -> Result<Option<Trouble>, Error> {
+        let Some(Trial { sql, index, needs_order }) = trial else { return Ok(None) };
+        let rows = ROWS.to_string();
+        let params = [("int8", rows.as_str()), ("int8", "100")];
+        let params = &params[..if sql.contains("$2") { 2 } else { 1 }];
+        let plan = match explain_with_places(session, sql, params).await {
+            Ok(plan) => plan,
+            Err(e) if e.is_session_lost() || matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
+                return Err(e);
+            }
+            Err(e) if e.trouble() == Trouble::Missing => {
+                let why = "this version of the library doesn't record it";
+                return Ok(Some(Trouble::NotApplicable(why.to_owned())));
+            }
+            Err(e) => return Ok(Some(Trouble::NotApplicable(e.trouble().to_string()))),
+        };
+        let plan = &plan[0]["Plan"];
+        let flaw = match needs_order && sorts(plan) {
+            true => Some("it would sort the table".to_owned()),
+            false => flaw(
+                plan,
+                &sizes(session, &relations(plan)).await?,
+                Affordable::now_and_then(&self.inner.library),
+            ),
+        };
+        let todo =
+            self.inner.library.index.get(index).map_or_else(String::new, |sql| format!("; add: {sql}"));
+        Ok(flaw.map(|flaw| Trouble::Skipped(format!("no index: {flaw}{todo}"))))
+    }
+}
+
+fn sorts(plan: &Value) -> bool {
+    let mut found = false;
+    walk(plan, &mut |node| found |= node["Node Type"].as_str().is_some_and(|kind| kind.ends_with("Sort")));
+    found
+}

@@ -1,0 +1,268 @@
+//! Reads the backlog by type, lists of jobs, one job in full, and the table's size.
+//!
+//! Counts and lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a
+//! search or on request, and only the beginning of one is returned.
+
+use std::collections::BTreeMap;
+
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use super::evidence::read_lockers;
+use crate::model::{
+    ByType, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles, PlaceInLine,
+    Reading, TableFacts, TypeCount,
+};
+use crate::postgres::{Error, Fields, Param, Session, sqlstate};
+use crate::queue::{Queue, shown_id, used_params};
+use crate::text::error::{has_cause, headline, in_full, summary};
+use crate::text::{clean, clean_block};
+
+const MAX_TYPES: i64 = 500;
+/// Longest part of a payload that is read, in characters.
+pub(in crate::queue) const PAYLOAD: u32 = 4096;
+/// A job's release history is looked up in this many of the newest rows of `pgwake.releases`.
+const RELEASES: i64 = 10_000;
+
+/// Cap for counting the jobs ahead of a given job.
+const AHEAD: i64 = 10_000;
+
+/// The size of a partitioned table is the sum of its partitions. It has no statistics of its own.
+const TABLE: &str = "\
+select c.relkind in ('r', 'p', 'm'),
+       (case when c.relkind = 'p' then (select sum(pg_table_size(relid)) from pg_partition_tree(c.oid))
+             else pg_table_size(c.oid) end)::int8,
+       (case when c.relkind = 'p' then (select sum(pg_indexes_size(relid)) from pg_partition_tree(c.oid))
+             else pg_indexes_size(c.oid) end)::int8,
+       case when c.relkind <> 'p' then s.n_live_tup end, case when c.relkind <> 'p' then s.n_dead_tup end,
+       greatest(s.last_vacuum, s.last_autovacuum), s.last_autovacuum, s.autovacuum_count,
+       exists (select 1 from pg_stat_progress_vacuum v where v.relid = c.oid)
+from pg_class c left join pg_stat_all_tables s on s.relid = c.oid
+where c.oid = $1::text::regclass";
+
+const PAST: &str = "\
+select r.released_at, r.operator, r.holder, r.was_expired
+from (select * from pgwake.releases order by id desc limit $3) r
+where r.ledger = $1 and r.job_id = $2
+limit 10";
+
+impl Queue {
+    /// Counts jobs of one state by type. For done jobs, also reads how long they waited and ran.
+    pub async fn by_type(&self, session: &Session, state: JobState, limit: i64) -> Result<ByType, Error> {
+        let sql = &self.inner.sql.by_type[state as usize];
+        self.ensure_listed(state)?;
+        if sql.is_empty() {
+            // The library doesn't have this state.
+            return Ok(ByType::default());
+        }
+        let rows =
+            self.query(session, sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
+        let seen: i64 = rows.first().map_or(Ok(0), |r| r.field(4))?;
+        Ok(ByType {
+            types: rows
+                .iter()
+                .map(|r| {
+                    Ok(TypeCount {
+                        key: r.field(0)?,
+                        job_type: r.clean_text(1)?.unwrap_or_default(),
+                        named_queue: r.clean_text(5)?,
+                        jobs: number(r, 2)?.unwrap_or(0),
+                        edge: r.field(3)?,
+                        times: (state == JobState::Done).then(|| times(r)).transpose()?,
+                        is_estimate: false,
+                    })
+                })
+                .collect::<Result<_, Error>>()?,
+            seen: u64::try_from(seen.min(limit)).unwrap_or(0),
+            more: seen > limit || self.may_miss(state),
+            ..ByType::default()
+        })
+    }
+
+    /// Lists at most `limit` jobs of each state that match. Reads only the first `among` jobs of each state.
+    pub async fn jobs(
+        &self,
+        session: &Session,
+        query: &JobQuery,
+        among: i64,
+        limit: i64,
+    ) -> Result<Vec<JobRow>, Error> {
+        let field = query.field().map(|(field, value)| payload_pattern(field, value));
+        let text = query.text.as_ref().filter(|_| field.is_none());
+        let returned = if query.cause.is_some() { among } else { limit };
+        let params: [Param<'_>; 7] = [
+            (&among, Type::INT8),
+            (&query.key, Type::TEXT),
+            (&returned, Type::INT8),
+            (&query.state.map(JobState::word), Type::TEXT),
+            (&query.cause, Type::TEXT),
+            (&text, Type::TEXT),
+            (&field, Type::TEXT),
+        ];
+        let sql = if field.is_some() { &self.inner.sql.search_payloads } else { &self.inner.sql.jobs };
+        if sql.is_empty() {
+            return Err(Error::NotApplicable("this table has no payload".to_owned()));
+        }
+        let rows = self.query(session, sql, used_params(sql, &params)).await?;
+        match &query.cause {
+            Some(cause) => jobs_of_cause(&rows, cause, limit),
+            None => rows.iter().map(job_row).collect(),
+        }
+    }
+
+    /// Reads one job in full, with the beginning of its payload if requested.
+    pub async fn job(&self, session: &Session, id: &str, payload: bool) -> Result<Option<JobFacts>, Error> {
+        let sql = &self.inner.sql;
+        let sql = if payload { &sql.job_with_payload } else { &sql.job };
+        let rows = session.query(sql, &[(&id, Type::TEXT)]).await?;
+        let Some(r) = rows.first() else { return Ok(None) };
+        Ok(Some(JobFacts {
+            row: job_row(r)?,
+            status: r.clean_text(9)?.unwrap_or_default(),
+            key: r.clean_text(10)?,
+            created: r.field(11)?,
+            run_at: r.field(17)?,
+            started: r.field(18)?,
+            finished: r.field(12)?,
+            expires: r.field(13)?,
+            error: r.text(20)?.as_deref().map(in_full),
+            headline: r.text(7)?.as_deref().map(headline),
+            worker: r.clean_text(21)?.filter(|name| !name.is_empty()),
+            log: Reading::default(),
+            place: None,
+            held_back: None,
+            waits_for: r.clean_text(19)?,
+            payload: Payload {
+                stored: number(r, 14)?,
+                length: number(r, 15)?,
+                text: r.text(16)?.as_deref().map(clean_block),
+            },
+        }))
+    }
+
+    /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.
+    pub async fn find_id(&self, session: &Session, wanted: &str) -> Result<Option<String>, Error> {
+        let may_be_id = match self.job(session, wanted, false).await {
+            Ok(Some(_)) => return Ok(Some(wanted.to_owned())),
+            Ok(None) => true,
+            Err(e) if e.is_about_a_row() => false,
+            Err(e) => return Err(e),
+        };
+        match session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await {
+            Ok(rows) => rows.first().map(|row| row.field(0)).transpose(),
+            // No job has this id, and a large table can't be searched for a type that probably doesn't exist.
+            Err(e) if may_be_id && e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Ok(None),
+            Err(e) => Err(e),
+        }
+    }
+
+    /// Finds out why a ready job is waiting: a lock on its row, or jobs ahead of it.
+    pub async fn place_in_line(&self, session: &Session, job: &JobRow) -> Result<PlaceInLine, Error> {
+        let sql = &self.inner.sql;
+        let lockers =
+            session.query(&sql.job_lockers, &[(&1_i64, Type::INT8), (&job.id, Type::TEXT)]).await?;
+        let params: [Param<'_>; 2] = [(&(AHEAD + 1), Type::INT8), (&job.due, Type::TIMESTAMPTZ)];
+        let ahead: i64 = session.query(&sql.ahead, &params).await?.first().map_or(Ok(0), |r| r.field(0))?;
+        Ok(PlaceInLine {
+            locked: read_lockers(&lockers)?,
+            ahead: u64::try_from(ahead.min(AHEAD)).unwrap_or(0),
+            more: ahead > AHEAD,
+        })
+    }
+
+    /// Reads when and by whom one job was released by hand, newest first.
+    pub async fn releases_of(&self, session: &Session, id: &str) -> Result<Vec<PastRelease>, Error> {
+        let params: [Param<'_>; 3] =
+            [(&self.name(), Type::TEXT), (&id, Type::TEXT), (&RELEASES, Type::INT8)];
+        let rows = session.query(PAST, &params).await?;
+        rows.iter()
+            .map(|r| {
+                Ok(PastRelease {
+                    at: r.field(0)?,
+                    operator: clean(r.field(1)?),
+                    holder: clean(r.field(2)?),
+                    was_expired: r.field(3)?,
+                })
+            })
+            .collect()
+    }
+
+    /// Reads the size, dead rows and vacuums of the table; `None` if it's a view or a foreign table.
+    pub async fn table_facts(&self, session: &Session) -> Result<Option<TableFacts>, Error> {
+        let relation = self.profile().relation();
+        let rows = session.query(TABLE, &[(&relation, Type::TEXT)]).await?;
+        let Some(r) = rows.first() else { return Ok(None) };
+        if !r.field::<bool>(0)? {
+            return Ok(None);
+        }
+        Ok(Some(TableFacts {
+            table_bytes: number(r, 1)?.unwrap_or(0),
+            index_bytes: number(r, 2)?.unwrap_or(0),
+            live: number(r, 3)?,
+            dead: number(r, 4)?,
+            vacuumed: r.field(5)?,
+            autovacuumed: r.field(6)?,
+            autovacuums: number(r, 7)?,
+            vacuuming: r.field(8)?,
+        }))
+    }
+}
+
+/// A regular expression that finds this JSON field and value in a payload's text, whatever the column's type.
+fn payload_pattern(field: &str, value: &str) -> String {
+    let quote = |text: &str| {
+        let mut out = String::new();
+        for c in text.chars() {
+            if c.is_ascii() && !c.is_ascii_alphanumeric() {
+                out.push('\\');
+            }
+            out.push(c);
+        }
+        out
+    };
+    let (field, value) = (quote(field), quote(value));
+    format!(r#""{field}"\s*:\s*("{value}"|{value}\s*[],}}])"#)
+}
+
+/// Keeps the first `limit` jobs of each state whose errors have this cause.
+fn jobs_of_cause(rows: &[Row], cause: &str, limit: i64) -> Result<Vec<JobRow>, Error> {
+    let (mut jobs, mut listed) = (Vec::new(), BTreeMap::<Option<&str>, i64>::new());
+    for row in rows {
+        let of_state = listed.entry(row.field(0)?).or_default();
+        if *of_state < limit && has_cause(&row.text(7)?.unwrap_or_default(), cause) {
+            *of_state += 1;
+            jobs.push(job_row(row)?);
+        }
+    }
+    Ok(jobs)
+}
+
+/// Reads columns 0–8, which are the same for a list and for one job.
+fn job_row(r: &Row) -> Result<JobRow, Error> {
+    Ok(JobRow {
+        id: r.text(1)?.as_deref().map(shown_id).unwrap_or_default(),
+        job_type: r.clean_text(2)?.unwrap_or_default(),
+        state: r.field::<Option<&str>>(0)?.and_then(JobState::from_word),
+        due: r.field(3)?,
+        attempts: r.field(4)?,
+        max_attempts: r.field(5)?,
+        expiries: r.field(8)?,
+        holder: r.clean_text(6)?,
+        error: r.text(7)?.as_deref().map(summary),
+    })
+}
+
+fn times(r: &Row) -> Result<JobTimes, Error> {
+    let spread = |at: usize| -> Result<Percentiles, Error> {
+        let found: Option<Vec<Option<f64>>> = r.field(at)?;
+        // The clocks of two clients may differ, so a duration can be negative.
+        let [p50, p95, p99] = [0, 1, 2].map(|i| found.as_ref()?.get(i)?.map(|ms| ms.max(0.0)));
+        Ok(Percentiles { p50, p95, p99 })
+    };
+    Ok(JobTimes { wait: spread(6)?, run: spread(7)? })
+}
+
+/// A count; `None` if it's null or negative.
+fn number(r: &Row, at: usize) -> Result<Option<u64>, Error> {
+    Ok(r.field::<Option<i64>>(at)?.and_then(|n| u64::try_from(n).ok()))
+}

@@ -1,0 +1,33 @@
+//! Counts the rows that are in none of the profile's states.
+
+use tokio_postgres::types::Type;
+
+use super::activity::{chosen, whole};
+use super::activity_plan::{ActivityPlan, ROWS};
+use crate::model::{JobState, OtherState, OtherStates};
+use crate::postgres::{Error, Fields, Session};
+use crate::queue::Queue;
+use crate::queue::profile::usual_state;
+
+impl Queue {
+    /// `None` if the profile doesn't ask for them.
+    pub(crate) async fn other_states(
+        &self,
+        session: &Session,
+        plan: &ActivityPlan,
+    ) -> Result<Option<OtherStates>, Error> {
+        let Some(source) = chosen(&plan.other_states)? else { return Ok(None) };
+        let mut words = Vec::new();
+        for row in session.query(&source.statement, &[(&ROWS, Type::INT8)]).await? {
+            let word = row.clean_text(0)?.unwrap_or_else(|| "null".to_owned());
+            words.push(OtherState { may_be: usual_state(&word), word, jobs: whole(&row, 1)? });
+        }
+        let counted: u64 = words.iter().map(|other| other.jobs).sum();
+        Ok(Some(OtherStates { words, more: !source.is_whole || counted >= ROWS.unsigned_abs() }))
+    }
+
+    /// The states that rows in an unknown state may belong to, such as those for which the profile has no word.
+    pub(crate) fn doubtful_states(&self) -> &[JobState] {
+        &self.inner.library.doubtful
+    }
+}

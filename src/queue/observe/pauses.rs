@@ -1,0 +1,105 @@
+//! Types and queues that a person has paused. pgwake's workers read them with each heartbeat, and claim none of those jobs.
+
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::model::Pause;
+use crate::postgres::{Error, Fields, Session};
+use crate::queue::Queue;
+use crate::queue::plans::Part;
+use crate::queue::profile::PausesSql;
+use crate::text::clean;
+
+/// Ready jobs that aren't paused: their number, whether there are more, and seconds since the oldest became due.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Claimable {
+    pub jobs: u64,
+    pub more: bool,
+    pub oldest: Option<f64>,
+    /// Whether the search stopped at a limit before it could find the oldest job.
+    pub is_cut: bool,
+}
+
+impl Claimable {
+    pub(crate) fn oldest_if_known(self) -> Result<Option<f64>, Error> {
+        if self.is_cut {
+            return Err(Error::Skipped("too many jobs or types to look past the paused ones".to_owned()));
+        }
+        Ok(self.oldest)
+    }
+}
+
+impl Queue {
+    pub fn pauses_table(&self) -> Option<&str> {
+        self.inner.pauses.as_ref().map(|sql| sql.table.as_str())
+    }
+
+    /// Whether pauses apply to a library's named queues rather than to individual job types.
+    pub fn pauses_named_queues(&self) -> bool {
+        self.profile().library.is_some()
+    }
+
+    pub async fn pauses(&self, session: &Session) -> Result<Vec<Pause>, Error> {
+        let has_queues = self.inner.library.job.queue.is_some();
+        let is_read_only = self.pause_refusal(false).is_some();
+        let pause = |r: &Row| {
+            let is_kind: bool = r.field(4)?;
+            Ok(Pause {
+                job_type: clean(r.field(0)?),
+                is_queue: has_queues && !is_kind,
+                in_every_queue: has_queues && is_kind,
+                since: r.field(1)?,
+                began_earlier: r.field(2)?,
+                by: clean(r.field(3)?),
+                is_read_only,
+            })
+        };
+        self.read_pauses(session).await?.iter().map(pause).collect()
+    }
+
+    /// The paused job types as stored, not cleaned. An empty string stands for the whole queue.
+    pub async fn paused_types(&self, session: &Session) -> Result<Vec<String>, Error> {
+        self.read_pauses(session).await?.iter().map(|r| r.field(0)).collect()
+    }
+
+    pub(in crate::queue) fn pauses_sql(&self) -> Result<&PausesSql, Error> {
+        self.inner
+            .pauses
+            .as_ref()
+            .ok_or_else(|| Error::NotApplicable("this queue can't be paused".to_owned()))
+    }
+
+    async fn read_pauses(&self, session: &Session) -> Result<Vec<Row>, Error> {
+        let pauses = self.pauses_sql()?;
+        let select = |list: &str, is_kind: bool| {
+            format!(
+                "select p.name::text, coalesce(p.since::timestamptz, now()), p.since is null, \
+                 coalesce(p.who::text, ''), {is_kind} from ({list}) p(name, since, who) where p.name is not null"
+            )
+        };
+        let mut all = vec![select(&pauses.list, false)];
+        all.extend(pauses.kinds.as_deref().map(|kinds| select(kinds, true)));
+        session.query(&format!("{} order by 1 limit 1000", all.join(" union all ")), &[]).await
+    }
+
+    /// Why pgwake doesn't pause (`on`) or resume this library's jobs, although it reads its pauses.
+    pub(crate) fn pause_refusal(&self, on: bool) -> Option<String> {
+        let sql = self.inner.pauses.as_ref()?;
+        let (word, statement) = if on { ("pause", &sql.pause) } else { ("resume", &sql.resume) };
+        let library = self.profile().library_name().filter(|_| statement.is_empty())?;
+        let why = sql.refuse.as_deref().unwrap_or("its profile only reads pauses; do it in the library");
+        Some(format!("cannot {word} jobs of {library}: {}", clean(why)))
+    }
+
+    /// Counts the ready jobs that aren't paused, up to `cap`.
+    pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
+        self.ensure_shown(crate::queue::Part::Ready)?;
+        let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
+        let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
+        let (jobs, oldest, more): (i64, Option<f64>, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
+        // If jobs are read oldest first, any job that isn't paused is the right one. Ours are read type by type.
+        let is_oldest_first = self.pauses_named_queues() && !self.inner.missing.has(Part::ReadyOrder);
+        let is_cut = more && (oldest.is_none() || !is_oldest_first);
+        Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest, is_cut })
+    }
+}

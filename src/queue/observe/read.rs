@@ -1,0 +1,138 @@
+//! Reads figures for the monitor: capped counts, the next due job, and leases.
+
+use std::time::Duration;
+
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::model::{JobState, Lease};
+use crate::postgres::{Error, Fields, Param, Session};
+use crate::queue::plans::Part;
+use crate::queue::{Queue, ReadFrom, shown_id, used_params};
+
+/// Jobs per state: the count, and whether it was capped. `None` if unavailable, see [`Queue::missing_figures`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CappedCounts {
+    pub ready: Option<(u64, bool)>,
+    pub scheduled: Option<(u64, bool)>,
+    /// Includes jobs whose lease has expired.
+    pub running: Option<(u64, bool)>,
+    pub expired: Option<(u64, bool)>,
+    pub failed: Option<(u64, bool)>,
+    /// Also `None` if the queue has no such state.
+    pub cancelled: Option<(u64, bool)>,
+    /// Also `None` if the queue has no such state.
+    pub blocked: Option<(u64, bool)>,
+    /// Execution time on the server.
+    pub took: Duration,
+}
+
+impl Queue {
+    /// Whether jobs of this queue can be in that state, even if they can't be counted.
+    pub(crate) fn has_state(&self, state: JobState) -> bool {
+        let library = &self.inner.library;
+        !library.sources(state).is_empty() || library.unknown.contains_key(&state)
+    }
+
+    /// Whether the table has no due times, or none in a known time zone.
+    pub(crate) fn lacks_due_times(&self) -> bool {
+        self.inner.library.unknown_times.due.is_some()
+    }
+
+    pub async fn counts(&self, session: &Session, cap: i64) -> Result<CappedCounts, Error> {
+        let sql = &self.inner.sql.counts;
+        // If every count lacks an index, the statement has no parameter.
+        let ReadFrom { ready, leases } = self.read_from;
+        let params: [Param<'_>; 3] =
+            [(&(cap + 1), Type::INT8), (&ready.0, Type::FLOAT8), (&leases.0, Type::FLOAT8)];
+        let rows = session.query(sql, used_params(sql, &params)).await?;
+        let Some(row) = rows.first() else { return Ok(CappedCounts::default()) };
+        let at = |i: usize| {
+            Ok::<_, Error>(row.field::<Option<i64>>(i)?.map(|n| (n.min(cap).unsigned_abs(), n > cap)))
+        };
+        // The last column says whether expired leases were counted only among the first running jobs.
+        let more = row.field::<Option<bool>>(8)?.unwrap_or(false);
+        Ok(CappedCounts {
+            ready: at(0)?,
+            scheduled: at(1)?,
+            running: at(2)?,
+            expired: at(3)?.map(|(n, capped)| (n, capped || more)),
+            failed: at(4)?,
+            cancelled: at(5)?,
+            blocked: at(6)?,
+            took: Duration::try_from_secs_f64(row.field(7)?).unwrap_or_default(),
+        })
+    }
+
+    /// Seconds since the oldest ready job became due; `None` if no job is ready. Also returns the execution time.
+    pub async fn oldest_ready(&self, session: &Session) -> Result<(Option<f64>, Duration), Error> {
+        self.ensure_shown(Part::Oldest)?;
+        let sql = &self.inner.sql.oldest_ready;
+        let params: [Param<'_>; 1] = [(&self.read_from.ready.0, Type::FLOAT8)];
+        let row = session.query_one(sql, used_params(sql, &params)).await?;
+        Ok((row.field(0)?, Duration::try_from_secs_f64(row.field(1)?).unwrap_or_default()))
+    }
+
+    /// Seconds until the next scheduled job is due; `None` if no job is scheduled.
+    pub async fn next_scheduled(&self, session: &Session) -> Result<Option<f64>, Error> {
+        self.ensure_shown(Part::Next)?;
+        session.query_one(&self.inner.sql.next_scheduled, &[]).await?.field(0)
+    }
+
+    /// Reads at most `limit` leases, the earliest expiry first.
+    pub async fn leases(&self, session: &Session, limit: i64) -> Result<Vec<Lease>, Error> {
+        let sql = self.leases_sql()?;
+        let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
+        let rows = self.query(session, sql, used_params(sql, &params)).await?;
+        rows.iter().map(lease).collect()
+    }
+
+    pub(super) fn leases_sql(&self) -> Result<&str, Error> {
+        if !self.has_places(JobState::Running) {
+            self.ensure_shown(Part::Leases)?;
+            if self.is_placed(JobState::Running) {
+                self.ensure_shown(Part::Running)?;
+            }
+        }
+        let sql = Some(self.inner.sql.leases.as_str()).filter(|sql| !sql.is_empty());
+        sql.ok_or_else(|| Error::NotApplicable("this table has no leases".to_owned()))
+    }
+
+    /// A number that grows with each new job: the last value of the id's sequence. For another library's table without
+    /// a sequence, it's the insert count from the server's statistics. `None`: no job was ever added.
+    pub async fn arrived(&self, session: &Session) -> Result<Option<i64>, Error> {
+        let (sql, name) = match &self.inner.sequence {
+            Some(sequence) => ("select pg_sequence_last_value($1::text::regclass)", sequence.clone()),
+            // A partitioned table has no statistics of its own, and any other table has no partition tree.
+            None if self.profile().library.is_some() => (
+                "select coalesce(sum(pg_stat_get_tuples_inserted(relid))::int8,
+                                 pg_stat_get_tuples_inserted($1::text::regclass))
+                 from pg_partition_tree($1::text::regclass)",
+                self.profile().relation(),
+            ),
+            None => return Err(Error::NotApplicable("the id has no sequence".to_owned())),
+        };
+        session.query_one(sql, &[(&name, Type::TEXT)]).await?.field(0)
+    }
+
+    /// Fails with the reason why a figure can't be shown.
+    pub(in crate::queue) fn ensure_shown(&self, figure: Part) -> Result<(), Error> {
+        self.inner.missing.trouble(figure).map_or(Ok(()), |why| Err(Error::unasked(&why)))
+    }
+}
+
+pub(in crate::queue) fn lease(row: &Row) -> Result<Lease, Error> {
+    let text = |i: usize| Ok::<_, Error>(row.clean_text(i)?.unwrap_or_default());
+    Ok(Lease {
+        id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),
+        token: row.text(1)?.unwrap_or_default(),
+        holder: text(2)?,
+        job_type: text(3)?,
+        expires: row.field(4)?,
+        attempts: row.field(5)?,
+        max_attempts: row.field(6)?,
+        named_queue: row.clean_text(7)?,
+        since: row.field(8)?,
+        expiries: row.field(9)?,
+    })
+}

@@ -1,0 +1,254 @@
+//! Statements about jobs that can't start or keep coming back, and about a library's workers.
+
+use std::sync::Arc;
+
+use super::history::HistorySource;
+use super::other_states::OtherStatesSource;
+use crate::model::{Attempts, JobState, Repeater};
+use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::profile::{BlockedSql, RowSource};
+use crate::queue::sql::{ID, LibraryBuilder, NAME};
+
+const HELD_BACK: &str = include_str!("activity/held_back.sql");
+const NO_HOLDER: &str = "select null::text, null::text, null::text, {now}, false where false";
+
+/// Seconds that a mover has before a job counts as overdue.
+const MOVED_WITHIN: u32 = 5;
+
+/// An empty statement is unavailable.
+#[derive(Clone, Debug, Default)]
+pub(in crate::queue) struct ActivityStatements {
+    pub history: Vec<Arc<HistorySource>>,
+    /// Alternatives, the best first.
+    pub held_back: Vec<HeldBackSource>,
+    /// Alternatives, the best first.
+    pub other_states: Vec<OtherStatesSource>,
+    pub repeats: String,
+    pub overdue: String,
+    pub became_due: String,
+    pub workers: String,
+    /// The last hour where no attempts can be read, so that only the waiting jobs are known.
+    pub hour_without_attempts: String,
+    pub ages: String,
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct HeldBackSource {
+    pub of_queue: String,
+    /// $1 the job's id.
+    pub of_job: String,
+}
+
+impl ActivityStatements {
+    pub(in crate::queue) fn named(&self) -> Vec<(String, &str)> {
+        let history = self.history.iter().map(|source| ("attempts", &source.statement));
+        let held_back = self.held_back.iter().map(|source| ("held_back", &source.of_queue));
+        let other_states = self.other_states.iter().map(|source| ("other_states", &source.statement));
+        let numbered = history.zip(1..).chain(held_back.zip(1..)).chain(other_states.zip(1..));
+        let mut all: Vec<_> =
+            numbered.map(|((name, sql), n)| (format!("{name}_{n}"), sql.as_str())).collect();
+        let others = [
+            ("repeats", &self.repeats),
+            ("overdue", &self.overdue),
+            ("became_due", &self.became_due),
+            ("library_workers", &self.workers),
+        ];
+        all.extend(others.map(|(name, sql)| (name.to_owned(), sql.as_str())));
+        all.retain(|(_, sql)| !sql.is_empty());
+        all
+    }
+}
+
+impl LibraryBuilder<'_> {
+    /// `lists` builds the statements that read only the first jobs of a state.
+    pub(super) fn activity(&self, lists: &Self, missing: &MissingFigures) -> ActivityStatements {
+        let mut blocked: Vec<Option<&BlockedSql>> = self.l.blocked.iter().map(Some).collect();
+        if self.l.job.unclaimable.is_some() {
+            blocked.push(None);
+        }
+        ActivityStatements {
+            history: lists.history_sources(missing).into_iter().map(Arc::new).collect(),
+            held_back: blocked
+                .into_iter()
+                .filter_map(|blocked| lists.held_back(blocked, missing))
+                .collect(),
+            other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
+            repeats: lists.repeats(missing),
+            overdue: self.overdue(),
+            became_due: self.became_due(missing),
+            workers: self.workers(),
+            hour_without_attempts: lists.last_hour(&[], missing),
+            ages: self.ages(),
+        }
+    }
+
+    /// Seconds from a time of the table until now. An infinite time is no error.
+    pub(super) fn ago(&self, time: &str) -> String {
+        format!("date_part('epoch', now()) - date_part('epoch', {})", self.l.to_timestamptz(time))
+    }
+
+    /// For each source of these states, a FROM item `t` with its first $1 jobs.
+    pub(super) fn first_rows(&self, states: &[JobState], missing: &MissingFigures) -> Vec<String> {
+        let states = states.iter().filter(|state| !missing.lacks_state(**state));
+        let sources = states.flat_map(|state| self.l.sources(*state).iter().map(move |of| (*state, of)));
+        let first = |(state, source)| {
+            format!(
+                "(select t.* from {}{} limit $1) t",
+                self.rows(source),
+                self.cheap_order(source, state, missing)
+            )
+        };
+        sources.map(first).collect()
+    }
+
+    /// A library's own index gives the order of its claims, and sorting by due time would read all ready jobs.
+    pub(super) fn cheap_order(
+        &self,
+        source: &RowSource,
+        state: JobState,
+        missing: &MissingFigures,
+    ) -> String {
+        let is_by_due =
+            state == JobState::Scheduled || state == JobState::Ready && self.p.library.is_none();
+        if is_by_due { self.order_by(source, state, missing) } else { String::new() }
+    }
+
+    fn held_back(&self, blocked: Option<&BlockedSql>, missing: &MissingFigures) -> Option<HeldBackSource> {
+        let key = blocked.map_or("null::text", |blocked| &blocked.key);
+        let holder =
+            blocked.map_or_else(|| NO_HOLDER.replace("{now}", &self.l.now()), |b| b.holder.clone());
+        let unclaimable = format!("({})::text", self.l.job.unclaimable.as_deref().unwrap_or("null"));
+        let select = |state: JobState| {
+            let is_ready = state == JobState::Ready;
+            let why = if is_ready { &unclaimable } else { "null::text" };
+            let rows = |source: &RowSource| {
+                let (id, due, rows) = (self.id(), self.ago(&self.due(source)), self.rows(source));
+                format!("(select {id}, {key}, {why}, {due}, {is_ready}\n   from {rows} limit $1)")
+            };
+            let is_read = !missing.lacks_state(state) && (is_ready || blocked.is_some());
+            self.l.sources(state).iter().filter(|_| is_read).map(rows).collect::<Vec<_>>()
+        };
+        let sources = [select(JobState::Ready), select(JobState::Blocked)].concat();
+        sources.first()?;
+        let obstacle = format!(
+            "{}, {}, {}, {}, coalesce(h.is_stuck, false)",
+            self.types.excerpt("h.what::text", NAME),
+            self.types.excerpt("h.job::text", ID),
+            self.types.excerpt("h.worker::text", NAME),
+            self.ago("h.since"),
+        );
+        let (start, end) = HELD_BACK.trim_end().split_once("{holder}")?;
+        let start = start
+            .replace("{example}", &self.types.excerpt("k.example", ID))
+            .replace("{unclaimable}", &self.types.excerpt("k.unclaimable", NAME))
+            .replace("{obstacle}", &obstacle)
+            .replace("{sources}", &sources.join("\n  union all\n  "));
+        let of_job = format!(
+            "select {why}, {obstacle}\n\
+             from (select {key} as key, {unclaimable} as why from {relation} t where {by_id} limit 1) k\n\
+             left join lateral (\n  select * from ({holder}) h where k.key is not null limit 1\n\
+             ) h(what, job, worker, since, is_stuck) on true",
+            why = self.types.excerpt("k.why", NAME),
+            relation = self.p.relation(),
+            by_id = self.by_id("$1"),
+        );
+        Some(HeldBackSource { of_queue: format!("{start}{holder}{end}"), of_job })
+    }
+
+    /// $1 limit of rows from each source, $2 limit of jobs.
+    fn repeats(&self, missing: &MissingFigures) -> String {
+        let job = &self.l.job;
+        let Some(attempts) = job.attempts.as_ref().map(|attempts| Self::whole(Some(attempts))) else {
+            return String::new();
+        };
+        let error = job.error.as_deref().unwrap_or("null");
+        // A job that was only put off has attempts, too, but no error.
+        let has_error =
+            if job.error.is_some() { format!(" and ({error}) is not null") } else { String::new() };
+        let select = |state: JobState| {
+            let lost =
+                job.lost_runs.as_ref().filter(|_| state == JobState::Running).or(job.expiries.as_ref());
+            let (id, kind, lost) = (self.id(), self.kind(), Self::whole(lost));
+            // A job that is put off may also keep an older error.
+            let has_failed = job.has_failed.as_ref().filter(|_| state != JobState::Running);
+            let has_error = has_failed.map_or_else(|| has_error.clone(), |sql| format!(" and ({sql})"));
+            let of = |rows: String| {
+                format!(
+                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text\n   \
+                     from {rows} where {attempts} >= {}{has_error} or {lost} >= {})",
+                    Repeater::ATTEMPTS,
+                    Repeater::LOST_RUNS,
+                )
+            };
+            self.first_rows(&[state], missing).into_iter().map(of).collect::<Vec<_>>()
+        };
+        let sources = [JobState::Running, JobState::Ready, JobState::Scheduled].map(select).concat();
+        if sources.is_empty() {
+            return String::new();
+        }
+        format!(
+            "select {}, {}, r.attempts, r.lost, {}, count(*) over ()\n\
+             from (\n  {}\n) r(id, kind, attempts, lost, error)\n\
+             order by r.lost >= {} is true desc, r.attempts desc, length(r.id), r.id\nlimit $2",
+            self.types.excerpt("r.id", ID),
+            self.types.excerpt("r.kind", NAME),
+            self.types.error_excerpt("r.error"),
+            sources.join("\n  union all\n  "),
+            Repeater::LOST_RUNS,
+        )
+    }
+
+    /// $1 limit of rows from each source.
+    fn overdue(&self) -> String {
+        let Some(mover) = &self.l.mover else { return String::new() };
+        let sources = if mover.rows.is_empty() { self.l.sources(JobState::Scheduled) } else { &mover.rows };
+        let select = |source: &RowSource| {
+            let (due, rows, now) = (self.due(source), self.rows(source), self.l.now());
+            format!(
+                "(select {} from {rows}\n   \
+                 and {due} < {now} - interval '{MOVED_WITHIN} seconds' and isfinite({due}) order by {due} limit $1)",
+                self.ago(&due)
+            )
+        };
+        let sources: Vec<String> = sources.iter().map(select).collect();
+        if sources.is_empty() {
+            return String::new();
+        }
+        format!("select count(*), max(o.ago) from (\n  {}\n) o(ago)", sources.join("\n  union all\n  "))
+    }
+
+    /// Counts the ready jobs that became due within the span of a rate. $1 limit.
+    fn became_due(&self, missing: &MissingFigures) -> String {
+        // With an order of its own, a source has no index on its due time.
+        let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
+        if missing.has(Part::Oldest) || missing.has(Part::Ready) || has_own_order {
+            return String::new();
+        }
+        let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);
+        let counts = self.select_each(JobState::Ready, " + ", |source| {
+            let (rows, due) = (self.rows(source), self.due(source));
+            format!(
+                "(select count(*) from (select from {rows} and {due} > {now} - interval '{span} seconds' limit $1) new)"
+            )
+        });
+        if counts.is_empty() { counts } else { format!("select {counts}") }
+    }
+
+    /// $1 limit. Those that were seen last come first.
+    fn workers(&self) -> String {
+        let Some(workers) = &self.l.workers else { return String::new() };
+        format!(
+            "select {name}, {host}, w.pid::int8, {started}, {seen}, w.dead_after::float8,\n       \
+             (w.queues::text[])[1:200], {role}\n\
+             from ({select}) w(name, host, pid, started, seen, dead_after, queues, role)\n\
+             where {is_shown}\norder by w.seen desc\nlimit $1",
+            name = self.types.excerpt("w.name::text", NAME),
+            host = self.types.excerpt("w.host::text", NAME),
+            role = self.types.excerpt("w.role::text", NAME),
+            started = self.finite(Some(&"w.started".to_owned())),
+            seen = self.l.to_timestamptz("w.seen"),
+            is_shown = Self::is_shown("w.seen"),
+            select = workers.select,
+        )
+    }
+}

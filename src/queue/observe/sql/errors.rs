@@ -1,0 +1,118 @@
+//! Reads errors. The server only cuts them to size. [`crate::text::error`] finds their causes, so that lists, the
+//! verdict and a retry all agree on them.
+
+use crate::model::JobState;
+use crate::queue::plans::MissingFigures;
+use crate::queue::sql::{ID, LibraryBuilder, NAME, Types};
+use crate::text::error::{GAP, INNER_MARKS, PYTHON_CHAIN, PYTHON_FRAME};
+use crate::text::quote_literal;
+
+/// An error up to this size is read whole. Of a longer one, these many characters are read from each part that counts.
+const SHORT: u32 = 2_000;
+const START: u32 = 1_200;
+const END: u32 = 700;
+/// An error of more bytes than this is only searched if it starts like a trace or like JSON.
+const HUGE: u32 = 100_000;
+/// JSON up to this many characters is read whole, because any of its fields may count.
+const JSON: u32 = 5_000;
+/// An error up to this many characters is shown whole. It fits into a cleaned block.
+const FULL: u32 = 8_000;
+/// Characters that are shown of a longer one.
+const FULL_START: u32 = 4_000;
+const FULL_END: u32 = 3_000;
+
+impl Types {
+    /// The parts of an error that decide its cause, wherever they are in it. For [`crate::postgres::Fields::text`].
+    pub(in crate::queue) fn error_excerpt(&self, error: &str) -> String {
+        let [frame, chain, gap] = [PYTHON_FRAME, PYTHON_CHAIN, GAP].map(literal);
+        let last = |text: &str, mark: &str, length: u32| {
+            format!(
+                "case when strpos({text}, {mark}) > 0 then {mark} || left(split_part({text}, {mark}, -1), {length}) end"
+            )
+        };
+        let first_of_chain = last(&format!("split_part(e, {chain}, 1)"), &frame, START);
+        let python = format!(
+            "split_part(left(e, {END}), chr(10), 1), chr(10),\n      \
+             case when strpos(e, {chain}) > 0 then concat({first_of_chain}, {chain}, chr(10)) end,\n      {}",
+            last("e", &frame, START)
+        );
+        let inner = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      ");
+        let excerpt = format!(
+            "(select case when e is null or octet_length(e) <= {SHORT} then e\n    \
+             when octet_length(e) > {HUGE} and left(e, {START}) !~ ('^[[{{]|' || chr(10)) then left(e, {END})\n    \
+             when strpos(e, {frame}) > 0 then concat({python})\n    \
+             when left(e, 1) in ('{{', '[') and right(e, 1) in ('}}', ']')\n      \
+               then case when length(e) <= {JSON} then e else left(e, {SHORT}) || {gap} || right(e, {SHORT}) end\n    \
+             else concat(left(e, {START}), {gap}, right(e, {END}), chr(10) || coalesce({inner})) end\n   \
+             from (select ({error})::text offset 0) pgwake_error(e))"
+        );
+        self.sendable(excerpt)
+    }
+
+    /// An error for people to read. A very long one loses its middle, because a traceback has its exception at the end.
+    pub(super) fn full_error(&self, error: &str) -> String {
+        self.sendable(format!(
+            "(select case when e is null or length(left(e, {FULL} + 1)) <= {FULL} then e\n    \
+             else concat_ws(chr(10), left(e, {FULL_START}), {}, right(e, {FULL_END})) end\n   \
+             from (select ({error})::text offset 0) pgwake_error(e))",
+            literal(GAP.trim())
+        ))
+    }
+}
+
+/// A literal on one line, so that indenting a statement doesn't change it.
+fn literal(text: &str) -> String {
+    if text.contains('\n') { format!("E'{}'", text.replace('\n', "\\n")) } else { quote_literal(text) }
+}
+
+impl LibraryBuilder<'_> {
+    pub(super) fn error(&self) -> &str {
+        self.l.job.error.as_deref().unwrap_or("null")
+    }
+
+    /// The newest $1 failed jobs, and the first that wait for a retry: id, type, error, end, and whether it waits.
+    pub(super) fn causes(&self, missing: &MissingFigures) -> String {
+        if self.l.sources(JobState::Failed).is_empty() || missing.lacks_state(JobState::Failed) {
+            return String::new();
+        }
+        let (id, kind, error) = (self.id(), self.kind(), self.error());
+        let failed = self.select_each(JobState::Failed, "\nunion all\n", |source| {
+            let (rows, ended) = (self.rows(source), self.finite(self.l.job.finished_at.as_ref()));
+            let order = self.order_by(source, JobState::Failed, missing);
+            format!("(select {id}, {kind}, ({error})::text, {ended}, false from {rows}{order} limit $1)")
+        });
+        let mut sources = vec![failed];
+        if let Some(has_failed) = self.has_failed().filter(|_| self.l.job.error.is_some()) {
+            let ended = self.finite(self.failed_at());
+            let waiting = self.first_rows(&[JobState::Scheduled, JobState::Ready], missing);
+            sources.extend(waiting.iter().map(|rows| {
+                format!("(select {id}, {kind}, ({error})::text, {ended}, true from {rows} where {has_failed} limit $1 / 2)")
+            }));
+        }
+        format!(
+            "select {}, {}, {}, f.ended, f.waits\nfrom (\n{}\n) f(id, kind, error, ended, waits)",
+            self.types.excerpt("f.id", ID),
+            self.types.excerpt("f.kind", NAME),
+            self.types.error_excerpt("f.error"),
+            sources.join("\nunion all\n"),
+        )
+    }
+
+    /// The newest $2 attempts of the job with id $1, newest first. Empty if the profile has no `job_log`.
+    pub(super) fn job_log(&self) -> String {
+        let Some(log) = self.l.job_log.first() else { return String::new() };
+        format!(
+            "select a.number::int8, case when {is_shown} then a.at::timestamptz end, {worker}, {outcome}, {error}\n\
+             from (\n  select a.* from (select t.* from {relation} t where {by_id} limit 1) t\n  \
+             cross join lateral (\n{select}\n  ) a(number, at, worker, outcome, error)\n  \
+             order by a.number desc nulls last, a.at desc limit $2\n) a",
+            is_shown = Self::is_shown("a.at::timestamptz"),
+            worker = self.types.excerpt("a.worker::text", NAME),
+            outcome = self.types.excerpt("a.outcome::text", NAME),
+            error = self.types.error_excerpt("a.error"),
+            relation = self.p.relation(),
+            by_id = self.by_id("$1"),
+            select = log.select,
+        )
+    }
+}

@@ -1,0 +1,543 @@
+//! Statements for the monitor: counts, the next due job, leases, lists of jobs, and one job in full. Payloads are never
+//! listed.
+//!
+//! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
+//! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
+
+use super::list_parts::{group_by_type, matches_query};
+use crate::model::JobState;
+use crate::postgres::raw_text;
+use crate::queue::observe::inspect::PAYLOAD;
+use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::profile::{PausesSql, RowSource};
+use crate::queue::sql::{ID, LibraryBuilder, NAME, Statements};
+
+/// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
+const UNORDERED_LEASES: i64 = 2_000;
+
+/// The limit with which an order is tried. With a large one, the planner would rather sort a table of middling size.
+const ORDER_TRIAL: i64 = 100;
+
+/// The statement's execution time so far, in seconds. It follows the count columns, so it's evaluated after them.
+const TOOK: &str = "extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took";
+
+impl LibraryBuilder<'_> {
+    pub(in crate::queue) fn monitor_statements(&self, missing: &MissingFigures) -> Statements {
+        // For the statements that read only the first jobs of a state.
+        let lists = LibraryBuilder { placed: missing.placed(), ..*self };
+        Statements {
+            activity: self.activity(&lists, missing),
+            counts: self.counts(missing),
+            oldest_ready: self.edge(JobState::Ready, missing.has(Part::Oldest)),
+            next_scheduled: self.edge(JobState::Scheduled, missing.has(Part::Next)),
+            leases: lists.leases(missing),
+            locked_rows: lists.locked_rows(missing),
+            claimable: self.claimable(missing),
+            by_type: JobState::ALL.map(|state| lists.by_type(state, missing)),
+            causes: lists.causes(missing),
+            job_log: self.job_log(),
+            later_types: self.later_types(),
+            jobs: lists.jobs(missing, false),
+            search_payloads: lists.jobs(missing, true),
+            first_of_type: self.first_of_type(missing),
+            job_lockers: self.job_lockers(),
+            ahead: self.ahead(),
+            job: self.job(false),
+            job_with_payload: self.job(true),
+            ..Statements::default()
+        }
+    }
+
+    /// Statements whose plans show which figures lack an index.
+    pub(in crate::queue) fn trials(&self) -> Vec<(Part, String)> {
+        let all = MissingFigures::default();
+        let count = |state| format!("select ({})", self.count(state));
+        let mut out = vec![
+            (Part::Ready, count(JobState::Ready)),
+            (Part::Scheduled, count(JobState::Scheduled)),
+            (Part::Running, count(JobState::Running)),
+            (Part::Failed, count(JobState::Failed)),
+            (Part::Expired, self.expired()),
+            // Infinite times are rare, but skipping them would look like a filter that drops most rows.
+            (Part::Oldest, self.firsts(JobState::Ready, false)),
+            (Part::Next, self.firsts(JobState::Scheduled, false)),
+            (Part::Leases, self.leases(&all)),
+        ];
+        let optional = OPTIONAL.into_iter().filter(|(_, state)| !self.l.sources(*state).is_empty());
+        out.extend(optional.map(|(figure, state)| (figure, count(state))));
+        out.extend(ORDERED.map(|(figure, state)| {
+            let unioned = self.select_each(state, "\nunion all\n", |source| {
+                let order = self.order_by(source, state, &all);
+                format!("(select {} from {}{order} limit {ORDER_TRIAL})", self.id(), self.rows(source))
+            });
+            (figure, unioned)
+        }));
+        out.retain(|(_, sql)| !sql.is_empty());
+        out
+    }
+
+    pub(in crate::queue) fn rows(&self, source: &RowSource) -> String {
+        match self.placed.iter().find(|state| self.l.sources(**state).contains(source)) {
+            Some(state) => self.rows_on_pages(*state, source),
+            None => format!("{} where {}", self.from(source), self.is(source)),
+        }
+    }
+
+    /// Condition that skips jobs before a [`crate::queue::ReadFrom`] mark. Only plain tables use marks. The condition
+    /// must not contain an OR, or the server would scan the index from the start.
+    fn since_mark(&self, time: &str, mark: &str) -> String {
+        if self.p.library.is_some() {
+            return String::new();
+        }
+        format!(" and {time} >= to_timestamp({mark}::float8)")
+    }
+
+    /// Two conditions for running jobs: the lease expires at or after the mark, or it has no expiry and no mark is set.
+    fn leased_since(&self, mark: &str) -> Vec<String> {
+        if !self.p.has_lease() {
+            return vec![String::new()];
+        }
+        let until = &self.l.lease.until;
+        vec![self.since_mark(until, mark), format!(" and {until} is null and {mark}::float8 = '-infinity'")]
+    }
+
+    /// $1 the cap plus one, for each source.
+    fn count(&self, state: JobState) -> String {
+        if self.l.sources(state).is_empty() {
+            // The library has no such state, so there are no such jobs.
+            return "0::int8".to_owned();
+        }
+        let from_mark = match state {
+            JobState::Ready => vec![self.since_mark(&self.l.job.run_at, "$2")],
+            JobState::Running => self.leased_since("$3"),
+            _ => vec![String::new()],
+        };
+        from_mark.iter().map(|also| self.count_if(state, also)).collect::<Vec<_>>().join(" + ")
+    }
+
+    fn count_if(&self, state: JobState, also: &str) -> String {
+        self.select_each(state, " + ", |source| {
+            // The order makes the planner take the index that has only these jobs.
+            let order = source.order.as_ref().filter(|_| state == JobState::Ready);
+            let order = order.map_or_else(String::new, |order| format!(" order by {order}"));
+            format!(
+                "(select count(*) from (select 1 from {}{also}{order} limit $1) capped)",
+                self.rows(source)
+            )
+        })
+    }
+
+    /// $1 the cap plus one. Counts expired leases. Without an index on expiry, only the first running jobs are checked,
+    /// and the second column says whether there are more.
+    fn expired(&self) -> String {
+        let (until, is_expired) = (&self.l.lease.until, self.is_expired());
+        if self.l.lease.order.as_ref().is_some_and(|order| order.starts_with(until)) {
+            let also = format!(" and {is_expired}{}", self.since_mark(until, "$3"));
+            return format!("select {}, false", self.count_if(JobState::Running, &also));
+        }
+        let running = self.select_each(JobState::Running, " union all ", |source| {
+            format!("(select {is_expired} as over from {} limit $1)", self.rows(source))
+        });
+        format!("select count(*) filter (where over), count(*) >= $1 from ({running}) held")
+    }
+
+    /// Ready, scheduled, running, expired, failed, cancelled and blocked jobs, the execution time, and whether more are
+    /// running than were checked for expiry.
+    fn counts(&self, missing: &MissingFigures) -> String {
+        let each = |figure, state| {
+            if missing.has(figure) { "null::int8".to_owned() } else { self.count(state) }
+        };
+        let (expired, more, from) = if missing.has(Part::Expired) {
+            ("null::int8", "null::bool", String::new())
+        } else {
+            ("e.n", "e.more", format!("\nfrom ({}) e(n, more)", self.expired()))
+        };
+        let [cancelled, blocked] = OPTIONAL.map(|(figure, state)| match self.l.sources(state) {
+            [] => "null::int8".to_owned(),
+            _ => each(figure, state),
+        });
+        format!(
+            "select {},\n       {},\n       {},\n       {expired},\n       {},\n       \
+             {cancelled},\n       {blocked},\n       {TOOK},\n       {more}{from}",
+            each(Part::Ready, JobState::Ready),
+            each(Part::Scheduled, JobState::Scheduled),
+            each(Part::Running, JobState::Running),
+            each(Part::Failed, JobState::Failed),
+        )
+    }
+
+    /// Seconds since the first job of a state became due, or until it does, and the execution time. $1 mark for ready jobs.
+    fn edge(&self, state: JobState, lacking: bool) -> String {
+        if self.l.sources(state).is_empty() || lacking {
+            return format!("select null::float8, {TOOK}");
+        }
+        let firsts = self.firsts(state, true);
+        let now = self.l.now();
+        let interval =
+            if state == JobState::Ready { format!("{now} - due") } else { format!("due - {now}") };
+        format!(
+            "select (select extract(epoch from {interval})::float8 from ({firsts}) firsts order by due limit 1),\n       {TOOK}"
+        )
+    }
+
+    /// The first due time of each source of a state. $1 mark for ready jobs.
+    fn firsts(&self, state: JobState, skips_infinite: bool) -> String {
+        self.select_each(state, "\nunion all ", |source| {
+            let (rows, due) = (self.rows(source), self.due(source));
+            let from_mark =
+                if state == JobState::Ready { self.since_mark(&due, "$1") } else { String::new() };
+            let order = source.order.as_ref().unwrap_or(&due);
+            let is_finite = if skips_infinite && source.order.is_none() {
+                format!(" and isfinite({due})")
+            } else {
+                String::new()
+            };
+            format!("(select {due} as due from {rows}{from_mark}{is_finite} order by {order} limit 1)")
+        })
+    }
+
+    /// $1 limit, $2 mark.
+    fn leases(&self, missing: &MissingFigures) -> String {
+        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries)";
+        let is_placed = self.placed.contains(&JobState::Running);
+        if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
+            return String::new();
+        }
+        let lease = format!(
+            "{id}, {token}, {holder}, {kind}, {until}, {attempts}, {max}, {queue}, {started}, {expiries} as expiries",
+            id = self.types.excerpt(&self.id(), ID),
+            token = self.types.excerpt(&self.token(), ID),
+            holder = self.text(Some(&self.l.lease.holder), NAME),
+            kind = self.types.excerpt(&self.kind(), NAME),
+            until = self.finite(Some(&self.l.lease.until)),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            max = Self::whole(self.l.job.max_attempts.as_ref()),
+            queue = self.queue_of_kind(),
+            started = self.finite(self.l.job.started_at.as_ref()),
+            expiries = Self::whole(self.l.job.expiries.as_ref()),
+        );
+        let leases = |source: &RowSource, from_mark: &str| {
+            let (order, limit) = match &self.l.lease.order {
+                Some(order) => (format!(" order by {order}"), "$1".to_owned()),
+                None => (String::new(), format!("greatest($1, {UNORDERED_LEASES})")),
+            };
+            format!("select {lease} from {}{from_mark}{order} limit {limit}", self.rows(source))
+        };
+        match (self.l.sources(JobState::Running), &self.l.lease.order) {
+            ([only], Some(_)) => {
+                let parts = self.leased_since("$2");
+                let parts: Vec<String> = parts.iter().map(|part| leases(only, part)).collect();
+                format!("({})", parts.join(")\nunion all\n("))
+            }
+            _ => {
+                let all =
+                    self.select_each(JobState::Running, ")\nunion all\n(", |source| leases(source, ""));
+                format!("select * from (\n({all})\n) {NAMES}\norder by until nulls last, id limit $1")
+            }
+        }
+    }
+
+    /// $1 limit of rows to read, $2 limit of types.
+    fn by_type(&self, state: JobState, missing: &MissingFigures) -> String {
+        if state == JobState::Done {
+            return self.done_by_type(missing);
+        }
+        if self.l.sources(state).is_empty() || missing.lacks_state(state) {
+            return String::new();
+        }
+        let rows = self.select_each(state, "\nunion all\n", |source| {
+            let edge =
+                if state == JobState::Ready { self.waited(source) } else { "null::float8".to_owned() };
+            format!(
+                "(select {} as kind, {} as queue, {edge} as edge from {}{} limit $1)",
+                self.kind(),
+                self.queue_of_kind(),
+                self.rows(source),
+                self.order_by(source, state, missing)
+            )
+        });
+        group_by_type(self.types, &format!("select * from (\n{rows}\n) r limit $1"), "")
+    }
+
+    /// Seconds since a ready job became due.
+    pub(super) fn waited(&self, source: &RowSource) -> String {
+        let (due, now) = (self.due(source), self.l.now());
+        format!("case when isfinite({due}) then extract(epoch from {now} - {due})::float8 end")
+    }
+
+    /// ` order by …`, or an empty string if no index provides that order.
+    pub(in crate::queue) fn order_by(
+        &self,
+        source: &RowSource,
+        state: JobState,
+        missing: &MissingFigures,
+    ) -> String {
+        let lacks_order = ORDERED.iter().any(|(figure, of)| *of == state && missing.has(*figure));
+        if lacks_order && !self.placed.contains(&state) {
+            return String::new();
+        }
+        match state {
+            JobState::Ready | JobState::Scheduled => {
+                format!(" order by {}", source.order.clone().unwrap_or_else(|| self.due(source)))
+            }
+            JobState::Running => {
+                self.l.lease.order.as_ref().map_or_else(String::new, |o| format!(" order by {o}"))
+            }
+            JobState::Blocked => {
+                source.order.as_ref().map_or_else(String::new, |o| format!(" order by {o}"))
+            }
+            JobState::Failed | JobState::Done | JobState::Cancelled => {
+                source.order.as_ref().map_or_else(String::new, |o| format!(" order by {o} desc"))
+            }
+        }
+    }
+
+    /// The columns of a job in a list.
+    fn listed(&self, kind: &str, due: &str, error: &str) -> String {
+        let j = &self.l.job;
+        format!(
+            "{id} as id, {kind} as kind, {due} as due, {attempts} as attempts, {max} as most, {holder} as holder, {error} as error, \
+             {expiries} as expiries",
+            id = self.types.excerpt(&self.id(), ID),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            max = Self::whole(self.l.job.max_attempts.as_ref()),
+            holder = self.text(Some(&self.l.lease.holder), NAME),
+            expiries = Self::whole(j.expiries.as_ref()),
+        )
+    }
+
+    /// $1 rows to read per state, $3 jobs to return per state, $4 state or null. See [`matches_query`] for the other
+    /// parameters. With `payload`, also searches the payloads.
+    fn jobs(&self, missing: &MissingFigures, payload: bool) -> String {
+        let job = &self.l.job;
+        let searched = match &job.payload {
+            Some(of) if payload => format!(", ({of}) as payload"),
+            None if payload => return String::new(),
+            _ => String::new(),
+        };
+        let select = |state: JobState, source: &RowSource| {
+            let due = if state == JobState::Running { &self.l.lease.until } else { &job.run_at };
+            let mut rows = self.rows(source);
+            if state == JobState::Done {
+                // Done jobs have no index of their own, so search the newest rows.
+                let order =
+                    if self.has_id_column() { format!(" order by {} desc", job.id) } else { String::new() };
+                let newest = format!("(select * from {} t{order} limit $1) t", self.p.relation());
+                rows = format!("{newest} where {}", self.is(source));
+            }
+            format!(
+                "(select '{word}', b.id, {begins}, b.due, b.attempts, b.most, b.holder, {error}, b.expiries\n \
+                 from (select {listed}{searched}\n       \
+                 from {rows} and ($4::text is null or $4::text = '{word}'){order} limit $1) b\n \
+                 where {matches}\n limit $3)",
+                word = state.word(),
+                begins = self.types.excerpt("b.kind", NAME),
+                listed = self.listed(
+                    &self.kind(),
+                    &self.finite(Some(due)),
+                    &format!("({})::text", self.error())
+                ),
+                error = self.types.error_excerpt("b.error"),
+                order = self.order_by(source, state, missing),
+                matches = matches_query(payload),
+            )
+        };
+        let states = JobState::ALL.into_iter().filter(|state| !missing.lacks_state(*state));
+        let is_listed = |state, source: &&RowSource| state != JobState::Done || source.from.is_none();
+        let selects: Vec<String> = states
+            .flat_map(|state| {
+                let sources = self.l.sources(state).iter().filter(move |source| is_listed(state, source));
+                sources.map(move |source| select(state, source))
+            })
+            .collect();
+        if selects.is_empty() {
+            // Returns nothing, but gives each parameter its type.
+            return "select null where $1::int8 + $3::int8 < 0 and num_nonnulls($2::text, $4::text, $5::text, $6::text) = 0"
+                .to_owned();
+        }
+        selects.join("\nunion all\n")
+    }
+
+    /// Whether the id is a plain column, so that its index can find the newest jobs.
+    pub(super) fn has_id_column(&self) -> bool {
+        self.p.library.is_none()
+            || self.l.job.id.strip_prefix("t.").is_some_and(|column| !column.contains(' '))
+    }
+
+    /// Finds the id of the first job of type $1 (with or without the queue prefix). Waiting jobs come first.
+    fn first_of_type(&self, missing: &MissingFigures) -> String {
+        let only = self.kind_alone();
+        let first = |state| {
+            self.select_each(state, "\nunion all\n", |source| {
+                let (id, rows, kind) = (self.id(), self.rows(source), self.kind());
+                let order = self.order_by(source, state, missing);
+                format!("(select {id} from {rows} and $1 in ({kind}, {only}){order} limit 1)")
+            })
+        };
+        let usual = [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];
+        let optional = [JobState::Blocked, JobState::Cancelled].into_iter();
+        let states = usual.into_iter().chain(optional.filter(|state| !missing.lacks_state(*state)));
+        let firsts = states.map(first).filter(|sql| !sql.is_empty());
+        format!("{} limit 1", firsts.collect::<Vec<_>>().join("\nunion all\n"))
+    }
+
+    /// The condition that a job is paused.
+    pub(super) fn is_paused(&self, pauses: &PausesSql) -> String {
+        let is_in = |name: String, list: &str| {
+            format!("{name} = any (array(select p.name::text from ({list}) p(name)))")
+        };
+        let queue = if self.l.job.queue.is_some() { self.queue() } else { self.kind_alone() };
+        let mut is_paused = is_in(queue, &pauses.list);
+        if let Some(kinds) = &pauses.kinds {
+            is_paused += &format!(" or {}", is_in(self.kind_alone(), kinds));
+        }
+        if self.p.library.is_none() {
+            // In pgwake's own tables, the empty type stands for all.
+            is_paused += &format!(" or {}", is_in("''".to_owned(), &pauses.list));
+        }
+        is_paused
+    }
+
+    /// $1 limit of rows to read. Counts ready jobs that aren't paused, and finds the age of the oldest. The last column
+    /// says whether there are more ready jobs than were read.
+    fn claimable(&self, missing: &MissingFigures) -> String {
+        let Some(pauses) = self.l.pauses.as_ref().filter(|_| !missing.has(Part::Ready)) else {
+            return String::new();
+        };
+        let is_paused = self.is_paused(pauses);
+        let rows = self.select_each(JobState::Ready, "\nunion all\n", |source| {
+            let (due, rows) = (self.due(source), self.rows(source));
+            let order = self.order_by(source, JobState::Ready, missing);
+            format!(
+                "(select ({is_paused}) is not true as is_open, {due} as due from {rows}{order} limit $1)"
+            )
+        });
+        format!(
+            "select count(*) filter (where r.is_open),\n       \
+             extract(epoch from {now} - min(r.due) filter (where r.is_open and isfinite(r.due)))::float8,\n       \
+             count(*) >= $1\n\
+             from (\n{rows}\n) r",
+            now = self.l.now(),
+        )
+    }
+
+    /// Finds the transaction that has locked a job. $1 limit, $2 id.
+    fn job_lockers(&self) -> String {
+        let (relation, by_id) = (self.p.relation(), self.by_id("$2"));
+        lockers_of(&format!("select t.xmax as x from {relation} t where {by_id}"))
+    }
+
+    /// Counts the ready jobs that were due before $2, up to the limit $1.
+    fn ahead(&self) -> String {
+        let earlier = self.select_each(JobState::Ready, "\nunion all\n", |source| {
+            let due = self.l.to_timestamptz(&self.due(source));
+            format!("(select 1 from {} and {due} < $2 limit $1)", self.rows(source))
+        });
+        format!("select count(*) from (select * from (\n{earlier}\n) a limit $1) capped")
+    }
+
+    /// Reads the job with id $1. States whose rows are in another table are checked first.
+    fn job(&self, payload: bool) -> String {
+        let columns = self.all_columns(payload);
+        let select = |from: &str, state: &str, condition: &str| {
+            format!(
+                "(select {columns} from {from}, lateral (select {state}) one(pgwake_state) where {condition} limit 1)"
+            )
+        };
+        let (mut selects, mut cases) = (Vec::new(), String::new());
+        for (state, source) in
+            JobState::ALL.iter().flat_map(|s| self.l.sources(*s).iter().map(move |r| (s, r)))
+        {
+            let (word, is) = (state.word(), self.is(source));
+            match &source.from {
+                Some(from) => {
+                    let condition = format!("{} and {is}", self.by_id_in(source, "$1"));
+                    selects.push(select(from, &format!("'{word}'::text"), &condition));
+                }
+                None => cases.push_str(&format!(" when {is} then '{word}'")),
+            }
+        }
+        let state = if cases.is_empty() { "null::text".to_owned() } else { format!("case{cases} end") };
+        selects.push(select(&format!("{} t", self.p.relation()), &state, &self.by_id("$1")));
+        format!("select * from (\n{}\n) one limit 1", selects.join("\nunion all\n"))
+    }
+
+    /// The columns of one job in full. `pgwake_state` is its state.
+    fn all_columns(&self, payload: bool) -> String {
+        let j = &self.l.job;
+        let payload = match &j.payload {
+            Some(e) if payload => format!(
+                "pg_column_size({e})::int8 as p1, octet_length(({e})::text)::int8 as p2, {} as p3",
+                self.text(Some(e), PAYLOAD)
+            ),
+            Some(e) => format!("pg_column_size({e})::int8 as p1, null::int8 as p2, null::text as p3"),
+            None => "null::int8 as p1, null::int8 as p2, null::text as p3".to_owned(),
+        };
+        format!(
+            "pgwake_state as state, {listed}, {status} as status, {key} as key, {created} as created, {finished} as finished, \
+             case when pgwake_state = 'running' then {until} end as until, {payload}, {run_at} as run_at, {started} as started, \
+             case when pgwake_state = 'blocked' then {waits_for} end as waits_for, {full_error} as full_error, {worker} as worker",
+            full_error = self.types.full_error(self.error()),
+            worker = self.text(Some(j.worker.as_ref().unwrap_or(&self.l.lease.holder)), NAME),
+            waits_for = self.text(j.waits_for.as_ref(), NAME),
+            listed = self.listed(
+                &self.types.excerpt(&self.kind(), NAME),
+                &self.finite(Some(&self.l.job.run_at)),
+                &self.types.error_excerpt(self.error())
+            ),
+            status = self.text(Some(j.status.as_ref().unwrap_or(&"pgwake_state".to_owned())), NAME),
+            key = self.text(j.key.as_ref(), NAME),
+            created = self.finite(j.created_at.as_ref()),
+            finished = self.finite(j.finished_at.as_ref()),
+            until = self.finite(Some(&self.l.lease.until)),
+            run_at = self.finite(Some(&j.run_at)),
+            started = self.finite(j.started_at.as_ref()),
+        )
+    }
+
+    /// Finds the transactions that have locked any of the first $1 ready jobs.
+    fn locked_rows(&self, missing: &MissingFigures) -> String {
+        let sources = self.l.sources(JobState::Ready).iter().filter(|source| source.from.is_none());
+        let first = |source| {
+            let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
+            format!("(select t.xmax as x from {rows}{order} limit $1)")
+        };
+        let firsts: Vec<String> = sources.map(first).collect();
+        if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
+            return String::new();
+        }
+        lockers_of(&firsts.join("\n  union all "))
+    }
+}
+
+/// States that only some queues have. Where a queue lacks one, its count is null rather than 0.
+const OPTIONAL: [(Part, JobState); 2] =
+    [(Part::Cancelled, JobState::Cancelled), (Part::Blocked, JobState::Blocked)];
+
+/// States whose jobs are listed in order only if an index has that order.
+const ORDERED: [(Part, JobState); 2] =
+    [(Part::ReadyOrder, JobState::Ready), (Part::ScheduledOrder, JobState::Scheduled)];
+
+/// Finds the transactions that have rows locked. `due` selects the rows' `xmax` as `x`; $1 limit of transactions.
+pub(super) fn lockers_of(due: &str) -> String {
+    format!(
+        "with due as materialized (\n  {due}\n\
+             ), held as (\n  \
+               select l.pid, min(l.virtualtransaction) as vxid, count(*) as n\n  \
+               from due join pg_locks l on l.locktype = 'transactionid' and l.granted and l.transactionid = due.x\n  \
+               where exists (select from due where x <> '0') and l.pid is distinct from pg_backend_pid()\n  \
+               group by l.pid, case when l.pid is null then l.virtualtransaction end\n\
+             )\n\
+             select (select count(*) from due), h.n, h.pid, {gid},\n       \
+                    {who}, a.state,\n       \
+                    extract(epoch from clock_timestamp() - coalesce(a.xact_start, p.prepared))::float8\n\
+             from (select 1) one\nleft join held h on true\n\
+             left join pg_stat_activity a on a.pid = h.pid\n\
+             left join pg_prepared_xacts p on h.pid is null and p.transaction = any (array(\n  \
+               select t.transactionid from pg_locks t\n  \
+               where t.pid is null and t.locktype = 'transactionid' and t.virtualtransaction = h.vxid))\n\
+             order by h.n desc nulls last, h.pid\nlimit $1",
+        gid = raw_text("p.gid", NAME),
+        who = raw_text("coalesce(a.application_name, p.owner::text)", NAME),
+    )
+}

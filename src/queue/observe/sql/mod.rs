@@ -1,0 +1,18 @@
+//! Builds the statements that read a queue.
+
+mod activity;
+mod errors;
+mod history;
+mod job_timings;
+mod last_hour;
+mod later_types;
+mod library;
+mod list_parts;
+mod other_states;
+mod pages;
+mod plain_figures;
+
+pub(in crate::queue) use activity::{ActivityStatements, HeldBackSource};
+pub(in crate::queue) use history::HistorySource;
+pub(in crate::queue) use other_states::OtherStatesSource;
+pub(in crate::queue) use pages::{EXTENT, StateSource, places_param};

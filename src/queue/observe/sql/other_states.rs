@@ -1,0 +1,41 @@
+//! The statements that count the rows in none of the profile's states, by their word.
+
+use crate::model::JobState;
+use crate::queue::sql::LibraryBuilder;
+
+const WORD: u32 = 64;
+const MAX_WORDS: u32 = 20;
+
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct OtherStatesSource {
+    /// $1 limit of rows.
+    pub statement: String,
+    /// Whether it looks at every row. No index can help with that.
+    pub is_whole: bool,
+}
+
+impl LibraryBuilder<'_> {
+    /// The best first. Empty if some state keeps its rows in another table.
+    pub(super) fn other_states(&self) -> Vec<OtherStatesSource> {
+        let sources = || JobState::ALL.into_iter().flat_map(|state| self.l.sources(state));
+        if self.l.known_rows.is_none() && sources().any(|source| source.from.is_some()) {
+            return Vec::new();
+        }
+        let conditions: Vec<String> = sources().map(|source| format!("({})", source.condition)).collect();
+        let known = self.l.known_rows.clone().unwrap_or_else(|| conditions.join(" or "));
+        let word = self.text(Some(self.l.job.status.as_ref().unwrap_or(&"''".to_owned())), WORD);
+        let count = |from: String, is_whole| OtherStatesSource {
+            statement: format!(
+                "select o.word, count(*)\n\
+                 from (select {word} from {from} t where ({known}) is not true limit $1) o(word)\n\
+                 group by 1 order by 2 desc, 1 limit {MAX_WORDS}"
+            ),
+            is_whole,
+        };
+        let relation = self.p.relation();
+        let order =
+            if self.has_id_column() { format!(" order by {} desc", self.l.job.id) } else { String::new() };
+        let newest = format!("(select * from {relation} t{order} limit $1)");
+        if known.is_empty() { Vec::new() } else { vec![count(relation, true), count(newest, false)] }
+    }
+}

@@ -1,0 +1,229 @@
+//! Finds the figures that would need a missing index, so that the monitor doesn't query them.
+//!
+//! A LIMIT doesn't limit how much is read: without an index, finding a few rare rows means reading the whole table. So the
+//! monitor's statements on other people's tables go through EXPLAIN first, which runs nothing. The sampler gets such
+//! figures from the table's pages instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::try_join_all;
+
+use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes, walk};
+use crate::model::{JobState, Trouble, text_enum};
+use crate::postgres::{Error, Session};
+use crate::queue::profile::{Library, Profile, UnknownTimes};
+
+/// The parameters for EXPLAIN: the limit of a capped count, and the marks of a plain table.
+const PARAMS: [(&str, &str); 3] = [("int8", "10001"), ("float8", "'-infinity'"), ("float8", "'-infinity'")];
+
+text_enum! {
+    key:
+    /// A figure whose statement may lack an index. `key()` returns its key in a profile's `[index]` section.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Part {
+        Ready = "ready",
+        Scheduled = "scheduled",
+        Running = "running",
+        Failed = "failed",
+        Expired = "expired",
+        Oldest = "oldest",
+        Next = "next",
+        Leases = "leases",
+        ReadyOrder = "oldest",
+        ScheduledOrder = "next",
+        Cancelled = "cancelled",
+        Blocked = "blocked",
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MissingFigures {
+    /// Figures for states that the library's table doesn't record, each with the reason.
+    unknown: BTreeMap<Part, String>,
+    /// Those of them that only lack a time zone.
+    unclear: BTreeSet<Part>,
+    unindexed: BTreeMap<Part, String>,
+    /// States without an index whose jobs can be read by pages.
+    placed: Vec<JobState>,
+    /// Whether not even a poor index leads to the ready jobs.
+    scans_for_ready: bool,
+    /// Whether the index check was skipped because the table was locked or EXPLAIN timed out.
+    is_unchecked: bool,
+}
+
+impl MissingFigures {
+    pub(in crate::queue) fn of_plain(profile: &Profile) -> Self {
+        let mut missing = Self::default();
+        if !profile.has_lease() {
+            missing.add_unknown(Part::Expired, &UnknownTimes::no_lease_end());
+        }
+        missing
+    }
+
+    /// The figures that the library's table doesn't record, or not in a known time zone.
+    pub(in crate::queue) fn of_library(library: &Library) -> Self {
+        let mut missing = Self::default();
+        let UnknownTimes { due, lease_end } = &library.unknown_times;
+        for (state, why) in &library.unknown {
+            let unclear = Trouble::Skipped(why.clone());
+            let is_unclear = due.as_ref() == Some(&unclear);
+            let why = if is_unclear { unclear } else { Trouble::NotApplicable(why.clone()) };
+            for figure in figures_of(*state) {
+                missing.add_unknown(*figure, &why);
+            }
+        }
+        for (figure, why) in [(Part::Oldest, due), (Part::Next, due), (Part::Expired, lease_end)] {
+            if let Some(why) = why {
+                missing.add_unknown(figure, why);
+            }
+        }
+        missing
+    }
+
+    /// The first reason for a figure stays.
+    fn add_unknown(&mut self, figure: Part, why: &Trouble) {
+        if self.unknown.contains_key(&figure) {
+            return;
+        }
+        self.unknown.insert(figure, why.to_string());
+        if matches!(why, Trouble::Skipped(_)) {
+            self.unclear.insert(figure);
+        }
+    }
+
+    /// Says whether the table doesn't record a figure, or pgwake doesn't get it.
+    pub(crate) fn trouble(&self, figure: Part) -> Option<Trouble> {
+        let why = self.why(figure)?.to_owned();
+        let is_unrecorded = self.unknown.contains_key(&figure) && !self.unclear.contains(&figure);
+        Some(if is_unrecorded { Trouble::NotApplicable(why) } else { Trouble::Skipped(why) })
+    }
+
+    /// Whether figures have become known, because the rows show their time zone by now.
+    pub(crate) fn knows_more_than(&self, other: &Self) -> bool {
+        self.unknown.len() < other.unknown.len()
+    }
+
+    pub(in crate::queue) fn lacks_zone(&self) -> bool {
+        !self.unclear.is_empty()
+    }
+
+    pub fn has(&self, figure: Part) -> bool {
+        self.why(figure).is_some()
+    }
+
+    pub(crate) fn is_unindexed(&self, figure: Part) -> bool {
+        self.unindexed.contains_key(&figure)
+    }
+
+    /// Whether no list can show the jobs of this state.
+    pub(in crate::queue) fn lacks_state(&self, state: JobState) -> bool {
+        figures_of(state).first().is_some_and(|figure| self.has(*figure)) && !self.placed.contains(&state)
+    }
+
+    /// Whether only an index is missing to count or list the jobs of this state.
+    pub(in crate::queue) fn lacks_index(&self, state: JobState) -> bool {
+        figures_of(state).first().is_some_and(|figure| self.is_unindexed(*figure))
+            || state == JobState::Running && self.is_unindexed(Part::Leases)
+    }
+
+    pub(in crate::queue) fn placed(&self) -> &[JobState] {
+        &self.placed
+    }
+
+    pub(in crate::queue) fn place(&mut self, state: JobState) {
+        if !self.placed.contains(&state) {
+            self.placed.push(state);
+        }
+    }
+
+    pub(in crate::queue) fn scans_for_ready(&self) -> bool {
+        self.scans_for_ready
+    }
+
+    /// Treats these figures as if they had no index.
+    pub(in crate::queue) fn avoid_indexes(&mut self, figures: impl Iterator<Item = Part>, why: &str) {
+        for figure in figures {
+            if !self.has(figure) {
+                self.unindexed.insert(figure, why.to_owned());
+            }
+        }
+        self.scans_for_ready = true;
+    }
+
+    pub fn why(&self, figure: Part) -> Option<&str> {
+        self.unknown.get(&figure).or_else(|| self.unindexed.get(&figure)).map(String::as_str)
+    }
+
+    pub(crate) fn has_same_indexes(&self, other: &Self) -> bool {
+        self.is_unchecked || self.unindexed.keys().eq(other.unindexed.keys())
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = (Part, &str)> {
+        without_repeats(&self.unknown).chain(self.unindexed())
+    }
+
+    pub fn unindexed(&self) -> impl Iterator<Item = (Part, &str)> {
+        without_repeats(&self.unindexed)
+    }
+}
+
+/// Leaves out figures that have the same key and the same reason as one before them.
+fn without_repeats(figures: &BTreeMap<Part, String>) -> impl Iterator<Item = (Part, &str)> {
+    let is_repeated = |figure: Part, why: &String| {
+        figures.range(..figure).any(|(earlier, reason)| earlier.key() == figure.key() && reason == why)
+    };
+    let each = figures.iter().filter(move |(figure, why)| !is_repeated(**figure, why));
+    each.map(|(figure, why)| (*figure, why.as_str()))
+}
+
+/// The figures for a state. The job count comes first.
+pub(in crate::queue) fn figures_of(state: JobState) -> &'static [Part] {
+    match state {
+        JobState::Ready => &[Part::Ready, Part::Oldest, Part::ReadyOrder],
+        JobState::Scheduled => &[Part::Scheduled, Part::Next, Part::ScheduledOrder],
+        JobState::Running => &[Part::Running, Part::Expired, Part::Leases],
+        JobState::Failed => &[Part::Failed],
+        JobState::Cancelled => &[Part::Cancelled],
+        JobState::Blocked => &[Part::Blocked],
+        JobState::Done => &[],
+    }
+}
+
+/// Adds the figures that lack an index to those that are `missing` anyway.
+pub(in crate::queue) async fn find_missing(
+    session: &Session,
+    mut missing: MissingFigures,
+    trials: &[(Part, String)],
+    library: &Library,
+) -> Result<MissingFigures, Error> {
+    if trials.is_empty() {
+        return Ok(missing);
+    }
+    let trials = trials.iter().filter(|(figure, _)| !missing.has(*figure));
+    let plans = try_join_all(trials.map(async |(figure, sql)| {
+        let plan = session.explain(AS_MONITOR, sql, &PARAMS).await?;
+        Ok::<_, Error>((*figure, plan))
+    }))
+    .await;
+    let plans = match plans {
+        // A locked table mustn't keep the queue from opening, because the lock is only reported for open queues.
+        Err(e) if !e.is_session_lost() && matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
+            return Ok(MissingFigures { is_unchecked: true, ..missing });
+        }
+        plans => plans?,
+    };
+    let names: BTreeSet<_> = plans.iter().flat_map(|(_, plan)| relations(&plan[0]["Plan"])).collect();
+    let sizes = sizes(session, &names).await?;
+    for (figure, plan) in plans {
+        let plan = &plan[0]["Plan"];
+        if let Some(flaw) = flaw(plan, &sizes, Affordable::every_second(library)) {
+            if figure == Part::Ready {
+                walk(plan, &mut |node| missing.scans_for_ready |= node["Node Type"] == "Seq Scan");
+            }
+            let todo =
+                library.index_for(figure.key()).map_or_else(String::new, |sql| format!("; add: {sql}"));
+            missing.unindexed.insert(figure, format!("no index: {flaw}{todo}"));
+        }
+    }
+    Ok(missing)
+}

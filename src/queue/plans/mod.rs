@@ -1,0 +1,8 @@
+//! Reads the server's plans, and says which figures lack an index.
+
+mod explain;
+mod missing_indexes;
+
+pub(super) use explain::{AS_MONITOR, Affordable, flaw, relations, scans, sizes, walk};
+pub use missing_indexes::{MissingFigures, Part};
+pub(super) use missing_indexes::{figures_of, find_missing};

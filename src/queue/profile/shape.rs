@@ -1,0 +1,267 @@
+//! What the catalog says about a table: columns, types, defaults, constraints, indexes and triggers.
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use tokio_postgres::Row;
+use tokio_postgres::types::{Json, Type};
+
+use crate::postgres::{Error, Fields, Param, Session};
+use crate::text::{qualified, quote_ident};
+
+const OUTLINE: &str = include_str!("shape.sql");
+pub(in crate::queue) const COLUMNS: &str = include_str!("shape_columns.sql");
+const DETAILS: &str = include_str!("shape_details.sql");
+
+/// $1 the table's name in SQL syntax. A name without a schema means `public`, or else the only table of that name.
+const BY_NAME: &str = "\
+from pg_class c join pg_namespace n on n.oid = c.relnamespace
+where c.relkind in ('r', 'p', 'f', 'v') and c.oid = case when cardinality(parse_ident($1)) > 1 then to_regclass($1)::oid
+  else coalesce(to_regclass('public.' || $1)::oid, (
+    select min(o.oid) from pg_class o
+    where o.relname in ((parse_ident($1))[1], $1) and o.relkind in ('r', 'p', 'f', 'v') having count(*) = 1)) end";
+
+/// The tables whose names and columns sound most like a queue. $1 and $2 are patterns for those, $3 is the limit.
+const LIKELY: &str = "\
+from (
+  select c.oid, count(*) + case when c.relname ~* $1 then 3 else 0 end as points
+  from pg_attribute a join pg_class c on c.oid = a.attrelid
+  where a.attname = any (array(
+          select attname from (select distinct attname from pg_attribute where attrelid >= 16384 offset 0) names
+          where attname ~* $2))
+    and a.attnum > 0 and not a.attisdropped and c.oid >= 16384
+    and c.relkind in ('r', 'p') and not c.relispartition and c.relpersistence <> 't'
+    and c.relnamespace is distinct from to_regnamespace('pgwake')::oid
+  group by c.oid, c.relname order by points desc, c.oid limit $3
+) likely
+join pg_class c on c.oid = likely.oid join pg_namespace n on n.oid = c.relnamespace
+order by likely.points desc, n.nspname, c.relname";
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default)]
+pub(crate) struct Shape {
+    pub schema: String,
+    pub table: String,
+    /// An estimate.
+    pub rows: f64,
+    pub may_read: bool,
+    /// The primary key, or else the smallest unique one.
+    pub key: Vec<String>,
+    /// Whether Prisma or Rails manages the schema. Both write times in UTC.
+    pub is_from_utc_framework: bool,
+    pub columns: Vec<Column>,
+    /// The conditions of partial indexes.
+    pub predicates: Vec<String>,
+    pub code: Vec<Code>,
+}
+
+/// A function or rule that may run when a row is added.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default)]
+pub(crate) struct Code {
+    pub text: String,
+    /// The definition of its trigger.
+    pub call: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default)]
+pub(crate) struct Column {
+    pub name: String,
+    /// Without a length, so that it can be used in a cast.
+    pub type_name: String,
+    /// The catalog's name of the type, such as `varchar`. For a domain, that of its base type.
+    pub base_type: String,
+    pub kind: Kind,
+    /// The type's modifier, such as the digits after the seconds of a time. -1 if the table doesn't say.
+    pub precision: i32,
+    pub not_null: bool,
+    pub default: Option<String>,
+    pub comment: Option<String>,
+    /// All values that an enum or a CHECK allows. Empty if any value may occur.
+    pub labels: Vec<String>,
+    checks: Vec<String>,
+    /// The most common values by the statistics, for columns that are named like a state.
+    pub common: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Kind {
+    Text,
+    Enum,
+    Integer,
+    Number,
+    Bool,
+    /// A time without a zone.
+    Timestamp,
+    Timestamptz,
+    Uuid,
+    /// JSON or bytes.
+    Data,
+    #[default]
+    Other,
+}
+
+impl Kind {
+    pub(crate) fn is_time(self) -> bool {
+        matches!(self, Self::Timestamp | Self::Timestamptz)
+    }
+
+    pub(crate) fn is_number(self) -> bool {
+        matches!(self, Self::Integer | Self::Number)
+    }
+}
+
+impl Shape {
+    /// Reads a table whose name is written as in SQL. `None`: there's no such table.
+    pub(crate) async fn find(session: &Session, name: &str) -> Result<Option<Self>, Error> {
+        let rows = session.query(&select_outlines(BY_NAME), &[(&name, Type::TEXT)]).await?;
+        let Some(mut shape) = rows.first().map(read_json::<Self>).transpose()? else { return Ok(None) };
+        shape.add_details(session).await?;
+        Ok(Some(shape))
+    }
+
+    /// Lists tables without their details, by two regular expressions for the names of tables and columns.
+    pub(in crate::queue) async fn list_likely(
+        session: &Session,
+        tables: &str,
+        columns: &str,
+        limit: i64,
+    ) -> Result<Vec<Self>, Error> {
+        let params: [Param<'_>; 3] = [(&tables, Type::TEXT), (&columns, Type::TEXT), (&limit, Type::INT8)];
+        let rows = session.query(&select_outlines(LIKELY), &params).await?;
+        rows.iter().map(read_json).collect()
+    }
+
+    /// Adds defaults, constraints, indexes and triggers. They stay unknown if the table is locked.
+    pub(in crate::queue) async fn add_details(&mut self, session: &Session) -> Result<(), Error> {
+        let rows = match session.query(DETAILS, &[(&self.relation(), Type::TEXT)]).await {
+            Err(e) if e.is_session_lost() => return Err(e),
+            rows => rows.unwrap_or_default(),
+        };
+        let Some(details) = rows.first().map(read_json::<Self>).transpose()? else { return Ok(()) };
+        for more in details.columns {
+            let Some(column) = self.columns.iter_mut().find(|c| c.name == more.name) else { continue };
+            if column.labels.is_empty() {
+                column.labels = more.checks.iter().find_map(|sql| allowed_values(sql)).unwrap_or_default();
+            }
+            (column.default, column.comment, column.common) = (more.default, more.comment, more.common);
+        }
+        (self.predicates, self.code) = (details.predicates, details.code);
+        Ok(())
+    }
+
+    pub(crate) fn relation(&self) -> String {
+        qualified(&self.schema, &self.table)
+    }
+
+    pub(crate) fn column(&self, name: &str) -> Option<&Column> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+}
+
+impl Column {
+    /// The column of the row `t`, in SQL.
+    pub(crate) fn sql(&self) -> String {
+        format!("t.{}", quote_ident(&self.name))
+    }
+
+    pub(crate) fn takes_any_word(&self) -> bool {
+        self.kind == Kind::Text && self.labels.is_empty()
+    }
+
+    /// The `n` of `varchar(n)` or `char(n)`. The catalog adds 4 to it.
+    pub(crate) fn max_length(&self) -> Option<i32> {
+        (self.kind == Kind::Text && self.precision > 4).then(|| self.precision - 4)
+    }
+
+    /// The default, if it's a constant.
+    pub(crate) fn default_value(&self) -> Option<String> {
+        let sql = self.default.as_deref()?.trim_start_matches('(');
+        if sql.starts_with('\'') {
+            return literals(sql).into_iter().next();
+        }
+        let value = sql.split([')', ':']).next()?;
+        (value.parse::<i64>().is_ok() || value.parse::<bool>().is_ok()).then(|| value.to_owned())
+    }
+
+    /// The condition that this column marks a row: it's true, or has a value. A number that can't be null uses 0 for none.
+    pub(crate) fn marks(&self, is_set: bool) -> String {
+        let sql = self.sql();
+        match (self.kind, self.not_null, is_set) {
+            (Kind::Bool, _, true) => sql,
+            (Kind::Bool, true, false) => format!("not {sql}"),
+            (Kind::Bool, false, false) => format!("{sql} is not true"),
+            (Kind::Integer | Kind::Number, true, _) => {
+                format!("{sql} {} 0", if is_set { ">" } else { "<=" })
+            }
+            (Kind::Text, true, _) => format!("{sql} {} ''", if is_set { "<>" } else { "=" }),
+            (_, _, true) => format!("{sql} is not null"),
+            (_, _, false) => format!("{sql} is null"),
+        }
+    }
+
+    /// The value that takes the mark away. `None` if the column has no such value.
+    pub(crate) fn no_mark(&self) -> Option<&'static str> {
+        match (self.kind, self.not_null) {
+            (Kind::Bool, _) => Some("false"),
+            (_, false) => Some("null"),
+            (Kind::Integer | Kind::Number, true) => Some("0"),
+            (Kind::Text, true) => Some("''"),
+            _ => None,
+        }
+    }
+}
+
+fn select_outlines(from: &str) -> String {
+    format!("select\n{}{from}", OUTLINE.replace("{columns}", COLUMNS))
+}
+
+fn read_json<T: DeserializeOwned>(row: &Row) -> Result<T, Error> {
+    row.field::<Json<T>>(0).map(|Json(value)| value)
+}
+
+/// The values of a CHECK that lists them, such as `status in ('new', 'done')`.
+fn allowed_values(check: &str) -> Option<Vec<String>> {
+    let is_list = check.contains("= ANY") || check.contains(" = '");
+    if !is_list || check.contains("<>") || check.contains("NOT ") {
+        return None;
+    }
+    let words = literals(check);
+    if !words.is_empty() {
+        return Some(words);
+    }
+    let numbers = check.split_once("ARRAY[")?.1.split_once(']')?.0.split(',');
+    numbers.map(|number| number.trim().parse::<i64>().ok().map(|n| n.to_string())).collect()
+}
+
+/// The string constants in a piece of SQL.
+pub(in crate::queue) fn literals(sql: &str) -> Vec<String> {
+    let mut found: Vec<String> = Vec::new();
+    let mut pieces = sql.split('\'').skip(1);
+    let mut is_continued = false;
+    while let (Some(inside), Some(outside)) = (pieces.next(), pieces.next()) {
+        match found.last_mut().filter(|_| is_continued) {
+            Some(last) => *last += &format!("'{inside}"),
+            None => found.push(inside.to_owned()),
+        }
+        // Two quotes in a row stand for one.
+        is_continued = outside.is_empty();
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_gives_its_values_only_if_it_lists_them() {
+        let values = |check| allowed_values(check).map(|all| all.join("|"));
+        let words = "CHECK ((status = ANY (ARRAY['new'::text, 'it''s done'::text])))";
+        assert_eq!(values(words).as_deref(), Some("new|it's done"));
+        assert_eq!(values("CHECK ((state = ANY (ARRAY[0, 1, 2])))").as_deref(), Some("0|1|2"));
+        assert_eq!(values("CHECK ((status <> ''::text))"), None);
+        assert_eq!(values("CHECK ((state >= 0))"), None);
+    }
+}

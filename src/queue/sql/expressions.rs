@@ -1,0 +1,131 @@
+//! The pieces of SQL from which the statements on any library's table are built.
+
+use super::{NAME, Types, USUAL_PATH};
+use crate::model::JobState;
+use crate::queue::profile::{Library, Profile, RowSource};
+use crate::text::{quote_ident, quote_literal};
+
+#[derive(Clone, Copy)]
+pub(in crate::queue) struct LibraryBuilder<'a> {
+    pub p: &'a Profile,
+    pub l: &'a Library,
+    pub types: &'a Types,
+    /// The states whose jobs are looked for only on some pages.
+    pub(in crate::queue) placed: &'a [JobState],
+}
+
+impl<'a> LibraryBuilder<'a> {
+    pub(in crate::queue) fn new(p: &'a Profile, l: &'a Library, types: &'a Types) -> Self {
+        Self { p, l, types, placed: &[] }
+    }
+
+    /// The queue to show, as a literal; `None`: all.
+    pub(in crate::queue) fn only_queue(&self) -> Option<String> {
+        self.p.library.as_ref().and(self.p.only_queue.as_deref()).map(quote_literal)
+    }
+
+    /// Builds one SELECT per row source of a state, and joins them with `between`.
+    pub(in crate::queue) fn select_each(
+        &self,
+        state: JobState,
+        between: &str,
+        select: impl Fn(&RowSource) -> String,
+    ) -> String {
+        self.l.sources(state).iter().map(select).collect::<Vec<_>>().join(between)
+    }
+
+    pub(in crate::queue) fn from(&self, source: &RowSource) -> String {
+        source.from.clone().unwrap_or_else(|| format!("{} t", self.p.relation()))
+    }
+
+    /// The condition for the source's rows, limited to the chosen queue.
+    pub(in crate::queue) fn is(&self, source: &RowSource) -> String {
+        let condition = format!("({})", source.condition);
+        match (self.only_queue(), &self.l.job.queue) {
+            (Some(queue), Some(of)) => format!("{condition} and ({of})::text = {queue}"),
+            _ => condition,
+        }
+    }
+
+    pub(in crate::queue) fn due(&self, source: &RowSource) -> String {
+        format!("({})", source.due.as_ref().unwrap_or(&self.l.job.run_at))
+    }
+
+    pub(in crate::queue) fn by_id(&self, param: &str) -> String {
+        format!("({})", self.l.by_id(&format!("{param}::text")))
+    }
+
+    pub(in crate::queue) fn by_id_in(&self, source: &RowSource, param: &str) -> String {
+        format!("({})", self.l.by_id_in(source, &format!("{param}::text")))
+    }
+
+    pub(in crate::queue) fn text(&self, expression: Option<&String>, characters: u32) -> String {
+        let text = expression.map_or_else(|| "null::text".to_owned(), |e| format!("({e})::text"));
+        self.types.excerpt(&text, characters)
+    }
+
+    pub(in crate::queue) fn id(&self) -> String {
+        format!("({})::text", self.l.job.id)
+    }
+
+    pub(in crate::queue) fn token(&self) -> String {
+        format!("coalesce(({})::text, '')", self.l.lease.token)
+    }
+
+    pub(in crate::queue) fn whole(expression: Option<&String>) -> String {
+        expression.map_or_else(|| "null::int8".to_owned(), |e| format!("({e})::int8"))
+    }
+
+    /// The job type, as `queue/type` if the queue has a name of its own.
+    pub(in crate::queue) fn kind(&self) -> String {
+        match (&self.l.job.queue, &self.l.job.kind) {
+            (Some(queue), Some(kind)) if queue != kind => {
+                format!("concat_ws('/', ({queue})::text, ({kind})::text)")
+            }
+            (_, Some(kind)) | (Some(kind), None) => format!("coalesce(({kind})::text, '')"),
+            (None, None) => "''::text".to_owned(),
+        }
+    }
+
+    /// The type without the queue.
+    pub(in crate::queue) fn kind_alone(&self) -> String {
+        format!("({})::text", self.l.job.kind.as_deref().unwrap_or("''"))
+    }
+
+    /// Like [`USUAL_PATH`], but adds the library's schema, since its functions and triggers may use unqualified names.
+    pub(in crate::queue) fn library_path(&self) -> String {
+        if self.p.library.is_none() {
+            return USUAL_PATH.to_owned();
+        }
+        let schema = quote_literal(&format!("pg_catalog, {}, ", quote_ident(&self.p.schema)));
+        USUAL_PATH.replace("current_setting", &format!("{schema} || current_setting"))
+    }
+
+    pub(in crate::queue) fn queue(&self) -> String {
+        self.l.job.queue.as_ref().map_or_else(|| "null::text".to_owned(), |q| format!("({q})::text"))
+    }
+
+    /// The queue's name, if [`LibraryBuilder::kind`] contains it.
+    pub(in crate::queue) fn queue_of_kind(&self) -> String {
+        match (&self.l.job.queue, &self.l.job.kind) {
+            (Some(queue), Some(kind)) if queue != kind => self.types.excerpt(&self.queue(), NAME),
+            _ => "null::text".to_owned(),
+        }
+    }
+
+    /// The timestamp, or null if it's outside the range that the client can represent.
+    pub(in crate::queue) fn finite(&self, time: Option<&String>) -> String {
+        time.map_or_else(
+            || "null::timestamptz".to_owned(),
+            |t| format!("case when {} then {} end", Self::is_shown(t), self.l.to_timestamptz(t)),
+        )
+    }
+
+    pub(in crate::queue) fn is_shown(time: &str) -> String {
+        format!("({time}) > '-infinity' and ({time}) < '10000-01-01'")
+    }
+
+    pub(in crate::queue) fn is_expired(&self) -> String {
+        format!("({}) <= {}", self.l.lease.until, self.l.now())
+    }
+}

@@ -1,0 +1,173 @@
+//! A queue's statements, and the pieces that they share. They're built once, when the queue is opened.
+//!
+//! Each is written beside the code that runs it, with its parameters: in `observe/sql`, `act/sql.rs` or `work/sql`.
+
+mod due_rows;
+mod expressions;
+mod plain;
+mod template;
+
+use super::observe::ActivityStatements;
+
+use super::profile::{ActionCase, Clock, LayoutSql, Library, Profile, Shape};
+use crate::model::JobState;
+use crate::text::quote_literal;
+pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
+pub(super) use expressions::LibraryBuilder;
+pub(super) use template::fill;
+
+/// Facts from the catalog that decide how statements are written.
+#[derive(Clone, Debug)]
+pub(super) struct Types {
+    /// SQL type of the id column. The next four fields are column types too.
+    pub id: String,
+    pub status: String,
+    pub job_type: String,
+    pub key: String,
+    pub idempotency_key: String,
+    /// Names of the columns with a built-in integer type.
+    pub integers: Vec<String>,
+    /// Whether the table has partitions or children, so that a ctid is unique only within one of them.
+    pub is_partitioned: bool,
+    /// Whether this is a SQL_ASCII database, where texts may not be valid UTF-8.
+    pub is_sql_ascii: bool,
+    pub audit: bool,
+    pub audit_actions: bool,
+}
+
+/// Defines [`Statements`]: first those that `pgwake profile check` shows, then internal ones.
+macro_rules! statements {
+    ($($shown:ident)*; $($internal:ident)*) => {
+        /// A queue's statements. An empty string means unavailable. The builder methods document the parameters.
+        #[derive(Clone, Debug, Default)]
+        pub(super) struct Statements {
+            $(pub $shown: String,)*
+            $(pub $internal: String,)*
+            /// Changes jobs. In the order of [`ActionCase::ALL`].
+            pub change: [String; ActionCase::ALL.len()],
+            /// Finds out which rules of an action match. In the order of [`ActionCase::ALL`].
+            pub foresee: [String; ActionCase::ALL.len()],
+            /// Finds the jobs for an action. In the order of [`ActionCase::ALL`].
+            pub matching: [String; ActionCase::ALL.len()],
+            /// In the order of [`JobState::ALL`].
+            pub by_type: [String; JobState::ALL.len()],
+            pub activity: ActivityStatements,
+        }
+
+        impl Statements {
+            pub(super) fn internal(&self) -> Vec<(String, &str)> {
+                let all = [$((stringify!($internal).to_owned(), self.$internal.as_str())),*];
+                all.into_iter().filter(|(_, sql)| !sql.is_empty()).chain(self.activity.named()).collect()
+            }
+
+            pub(super) fn named(&self) -> Vec<(String, &str)> {
+                let mut all = vec![$((stringify!($shown).to_owned(), self.$shown.as_str())),*];
+                for case in ActionCase::ALL {
+                    let name = case.key().to_owned();
+                    all.push((format!("match_{name}"), &self.matching[case as usize]));
+                    all.push((name, &self.change[case as usize]));
+                }
+                all.extend(JobState::ALL.map(|state| {
+                    (format!("{}_by_type", state.word()), self.by_type[state as usize].as_str())
+                }));
+                all.retain(|(_, sql)| !sql.is_empty());
+                all
+            }
+        }
+    };
+}
+
+statements! {
+    claim claim_types undo_claim payload earliest earliest_types
+    done done_at_once failed defer give_back renew still still_alive remove remove_at_once
+    prune prune_after find_to_change
+    counts oldest_ready next_scheduled leases locked_rows inconsistent
+    enqueue enqueue_quiet causes
+    jobs search_payloads job job_with_payload;
+    claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
+    earliest_waiting earliest_waiting_types claimable mark_scratch tally first_of_type job_lockers ahead
+    match_given_up job_log later_types
+}
+
+/// Describes a plain table in SQL.
+pub(super) fn plain_library(p: &Profile, types: &Types, shape: &Shape) -> Library {
+    let mut library = Builder { p, types }.as_library();
+    let layout = p.plain_layout();
+    // A table with any other clock doesn't stay plain when its queue is opened.
+    let times = layout.roles().filter(|(role, _)| role.is_time());
+    let clocks = times.map(|(_, name)| (name.to_owned(), Clock::Native)).collect();
+    LayoutSql { layout: &layout, shape, clocks: &clocks }.add_actions(&mut library);
+    library
+}
+
+/// Condition that restores the role's own search_path until the end of the transaction, because the table's triggers
+/// may need it. Statements are parsed under a search_path in which nobody else can create objects. Writes go in CTEs,
+/// which the server runs only after evaluating this condition. Manual: "Data-Modifying Statements in WITH".
+pub(super) const USUAL_PATH: &str =
+    "(select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null";
+
+/// Longest name or type that is read, in characters.
+pub(super) const NAME: u32 = 512;
+/// Longest id or token that is read, in characters. A longer one is cut and then matches no job.
+pub(super) const ID: u32 = 1024;
+
+impl Types {
+    /// A column as `int8`, or null if it isn't a whole number, so that one odd row doesn't break a list.
+    pub(super) fn whole(&self, p: &Profile, column: Option<&String>) -> String {
+        match column {
+            None => "null::int8".to_owned(),
+            Some(c) if self.integers.contains(c) => format!("{}::int8", p.t(c)),
+            Some(c) => {
+                format!("case when {0}::text ~ '^-?[0-9]{{1,18}}$' then {0}::text::int8 end", p.t(c))
+            }
+        }
+    }
+
+    /// The beginning of a text, for [`crate::postgres::Fields::text`]. In a SQL_ASCII database it's sent as bytes, because
+    /// a single text that isn't valid UTF-8 would make the whole query fail.
+    pub(super) fn excerpt(&self, text: &str, characters: u32) -> String {
+        self.sendable(format!("left({text}, {characters})"))
+    }
+
+    pub(super) fn sendable(&self, text: String) -> String {
+        if self.is_sql_ascii { format!("convert_to({text}, 'SQL_ASCII')") } else { text }
+    }
+}
+
+pub(super) struct Builder<'a> {
+    pub p: &'a Profile,
+    pub types: &'a Types,
+}
+
+impl Builder<'_> {
+    pub(super) fn state(&self, value: &str) -> String {
+        // The cast is for enums: they accept a literal, but not the text that a CASE returns.
+        format!("{}::{}", quote_literal(value), self.types.status)
+    }
+
+    pub(super) fn text_or_null(&self, column: Option<&String>, cast: &str) -> String {
+        column.map_or_else(|| format!("null::{cast}"), |c| format!("{}::{cast}", self.p.t(c)))
+    }
+
+    /// A column as text. Integers skip the cast to save time, because the simple protocol sends them as text anyway.
+    pub(super) fn sent(&self, column: Option<&String>) -> String {
+        match column {
+            Some(c) if self.types.integers.contains(c) => self.p.t(c),
+            _ => self.text_or_null(column, "text"),
+        }
+    }
+
+    /// Selects a row's ctid as `at` and, in a partitioned table, its tableoid as `part`.
+    pub(super) fn place(&self) -> &'static str {
+        if self.types.is_partitioned { "t.ctid as at, t.tableoid as part" } else { "t.ctid as at" }
+    }
+
+    pub(super) fn is_at(&self, from: &str) -> String {
+        let part = if self.types.is_partitioned {
+            format!(" and t.tableoid = {from}.part")
+        } else {
+            String::new()
+        };
+        format!("t.ctid = {from}.at and {} = {from}.id{part}", self.p.id())
+    }
+}

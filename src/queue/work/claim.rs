@@ -1,0 +1,372 @@
+//! Claims due jobs: one short statement gives up to N of them a lease.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use chrono::{DateTime, Utc};
+use tokio_postgres::types::Type;
+
+use crate::model::{ErrorDetails, ScanReason};
+use crate::postgres::{Arg, Error, Fields, Param, Session, random_u64};
+use crate::queue::{Mark, Queue};
+
+/// A claimed job, as the handler gets it.
+#[derive(Clone, Debug, PartialEq)]
+#[warn(missing_docs)]
+pub struct Job {
+    /// The queue's name.
+    pub queue: String,
+    /// Id as text, whatever its type.
+    pub id: String,
+    /// Unique per job and stable across attempts, so that receivers can apply a job only once. If the table has no key
+    /// column, the key is built from the queue's name and the id, and may not be unique across databases.
+    pub idempotency_key: String,
+    /// Identifies this claim, so that only its worker can finish the job.
+    pub token: String,
+    /// Type or topic.
+    pub job_type: String,
+    /// Raw JSON text, not sanitized for display.
+    pub payload: String,
+    /// Whether the payload was too large to be sent with the claim. A worker fetches it with [`Queue::payload`] before its
+    /// handler gets the job.
+    pub is_payload_missing: bool,
+    /// Message key, if the table has one.
+    pub key: Option<String>,
+    /// Number of this attempt, starting at 1, if the table counts attempts.
+    pub attempt: Option<i64>,
+    /// Attempts allowed.
+    pub max_attempts: Option<i64>,
+    /// When the lease ends, by the server's clock.
+    pub expires: Option<DateTime<Utc>>,
+    /// How long the lease lasts from now, and again after each renewal.
+    pub lease: Duration,
+    /// Whether an earlier lease on the job had expired.
+    pub was_expired: bool,
+    /// Whether the job was scheduled or is a retry, so that no wake-up announced it.
+    pub was_scheduled: bool,
+    /// Why the scan that found this job began. `None` if the job was claimed directly through `Queue`.
+    pub reason: Option<ScanReason>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Claim {
+    /// The jobs, in due order.
+    pub jobs: Vec<Job>,
+    /// Jobs whose lease expired on their last attempt: marked failed, not run.
+    pub gave_up: u64,
+    /// The due time of each job.
+    pub due: Vec<Mark>,
+    /// The latest due time among the jobs.
+    pub last_due: Mark,
+    /// Jobs that can't be claimed because the server rejects the change, for example by a constraint or a trigger. Later
+    /// claims skip them for a while.
+    pub refused: Vec<(String, ErrorDetails)>,
+    /// Ids of due jobs that were left, because their leases have expired so often that they may kill their worker. Each
+    /// should run alone.
+    pub suspects: Vec<String>,
+    /// Execution time on the server, excluding network and commit.
+    pub took: Duration,
+}
+
+impl Claim {
+    /// Adds the outcome of another statement of the same claim.
+    pub(super) fn merge(&mut self, other: Self) {
+        self.jobs.extend(other.jobs);
+        self.due.extend(other.due);
+        self.refused.extend(other.refused);
+        self.gave_up += other.gave_up;
+        self.took += other.took;
+        self.last_due = self.last_due.max(other.last_due);
+        self.sort();
+    }
+
+    fn sort(&mut self) {
+        let mut all: Vec<(Mark, Job)> = self.due.drain(..).zip(self.jobs.drain(..)).collect();
+        all.sort_by(|(due, job), (other_due, other)| {
+            due.0.total_cmp(&other_due.0).then_with(|| compare_ids(&job.id, &other.id))
+        });
+        (self.due, self.jobs) = all.into_iter().unzip();
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct ClaimRequest {
+    pub holder: String,
+    pub limit: usize,
+    pub lease: Duration,
+    /// Skip jobs that were due before this.
+    pub from: Mark,
+    /// Only jobs that became due at exactly these times, in seconds since 1970. Empty: at any time.
+    pub due: Vec<f64>,
+    pub which: JobFilter,
+    /// Skip jobs with an expired lease, if waiting jobs have an index of their own. Such a claim is faster, and an old
+    /// snapshot doesn't slow it down.
+    pub only_waiting: bool,
+    /// A new UUID, stored with each claimed job so that [`Queue::undo_claim`] can find it if the response is lost.
+    pub token: String,
+}
+
+impl ClaimRequest {
+    /// A claim of jobs of all types, starting with the one that was due first.
+    pub fn new(holder: &str, limit: usize, lease: Duration) -> Self {
+        Self {
+            holder: holder.to_owned(),
+            limit,
+            lease,
+            from: Mark::HEAD,
+            due: Vec::new(),
+            which: JobFilter::default(),
+            only_waiting: false,
+            token: new_token(),
+        }
+    }
+
+    /// The parameters of every claim statement.
+    fn args<'a>(&'a self, skipped_ids: &'a [&'a str], types: &'a [&'a str]) -> [Arg<'a>; 8] {
+        [
+            Arg::Int(i64::try_from(self.limit).unwrap_or(i64::MAX)),
+            Arg::Text(&self.holder),
+            Arg::Float(self.lease.as_secs_f64()),
+            Arg::Float(self.from.0),
+            Arg::Text(&self.token),
+            Arg::Texts(skipped_ids),
+            Arg::Texts(types),
+            Arg::Int(self.which.only_small.into()),
+        ]
+    }
+}
+
+/// Selects the jobs that a claim may take. The claim doesn't lock any other jobs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JobFilter {
+    /// Only these types; `None`: all.
+    pub types: Option<Vec<String>>,
+    pub except: Vec<String>,
+    /// Only jobs whose payload is small enough to be sent with the claim.
+    pub only_small: bool,
+    /// Skip the jobs with these ids.
+    pub except_ids: Vec<String>,
+}
+
+impl JobFilter {
+    fn skipped_ids<'a>(&'a self, refused: &'a [String]) -> Vec<&'a str> {
+        self.except_ids.iter().chain(refused).map(String::as_str).collect()
+    }
+
+    /// The types to pass as a parameter. `true`: only these are wanted; `false`: all but these.
+    fn types(&self) -> (Vec<&str>, bool) {
+        let Some(wanted) = &self.types else {
+            return (self.except.iter().map(String::as_str).collect(), false);
+        };
+        let wanted: BTreeSet<&str> = wanted.iter().map(String::as_str).collect();
+        (wanted.into_iter().filter(|t| !self.except.iter().any(|e| e == t)).collect(), true)
+    }
+}
+
+/// A random UUID, version 4.
+fn new_token() -> String {
+    let (a, b) = (random_u64(), random_u64());
+    let (high, low) = (a & !0xf000 | 0x4000, b & (u64::MAX >> 2) | 1 << 63);
+    let hex = format!("{high:016x}{low:016x}");
+    format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum NextDue {
+    /// A job is due. It became due after the claim, or another session has locked it.
+    DueNow,
+    In(Duration),
+    /// No job is waiting or running.
+    Nothing,
+}
+
+/// Timeout between two chunks of a payload. The whole transfer has no limit, since it depends on the network's speed.
+const STANDSTILL: Duration = Duration::from_secs(30);
+
+impl Queue {
+    /// Claims up to `request.limit` due jobs. In a table that counts crashes, at most one of them is a
+    /// [suspect](Claim::suspects). If the session is lost, the server may have claimed jobs or may still do so: see
+    /// [`Queue::undo_claim`].
+    pub async fn claim_with(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
+        let mut claim = self.claim_unsuspected(session, request).await?;
+        let most = if self.profile().counts_crashes() { 1 } else { request.limit };
+        let suspects: Vec<String> = claim.suspects.drain(..most.min(claim.suspects.len())).collect();
+        for id in suspects {
+            match self.claim_by_id(session, request, &id).await {
+                Ok(one) => claim.merge(one),
+                Err(e) if claim.jobs.is_empty() || e.is_session_lost() => return Err(e),
+                // Don't lose the jobs that were claimed already.
+                Err(_) => break,
+            }
+        }
+        Ok(claim)
+    }
+
+    /// Claims one job if it's due, even if it's a suspect. Ignores the request's filter and limit.
+    pub(crate) async fn claim_by_id(
+        &self,
+        session: &Session,
+        request: &ClaimRequest,
+        id: &str,
+    ) -> Result<Claim, Error> {
+        let mut args = request.args(&[], &[]);
+        (args[0], args[3], args[5]) = (Arg::Int(1), Arg::Float(Mark::HEAD.0), Arg::Text(id));
+        let mut claim = match self.run_claim(session, &self.inner.sql.claim_one, &args).await {
+            Err(e) if e.is_about_a_row() => {
+                self.inner.refused.add([id.to_owned()].into_iter());
+                Claim { refused: vec![(id.to_owned(), e.details())], ..Claim::default() }
+            }
+            claimed => claimed?,
+        };
+        claim.jobs.iter_mut().for_each(|job| job.lease = request.lease);
+        Ok(claim)
+    }
+
+    /// Like [`Queue::claim_with`], but leaves all suspects to the caller.
+    pub(crate) async fn claim_unsuspected(
+        &self,
+        session: &Session,
+        request: &ClaimRequest,
+    ) -> Result<Claim, Error> {
+        let (postponed, now) = (&self.inner.postponed, Instant::now());
+        if postponed.rest(now).is_some() {
+            return Ok(Claim::default());
+        }
+        let held_back = self.held_back_ids();
+        let skipped = request.which.skipped_ids(&held_back);
+        let (types, is_typed) = request.which.types();
+        let mut args = request.args(&skipped, &types);
+        let looks_for_postponed = request.due.is_empty() && postponed.has_due_job(now);
+        if looks_for_postponed {
+            args[3] = Arg::Float(Mark::HEAD.0);
+        }
+        let sql = &self.inner.sql;
+        let claim = match (request.due.is_empty(), request.only_waiting, is_typed) {
+            (false, _, false) => &sql.claim_due_at,
+            (false, _, true) => &sql.claim_due_at_types,
+            (true, true, false) => &sql.claim_waiting,
+            (true, true, true) => &sql.claim_waiting_types,
+            (true, false, false) => &sql.claim,
+            (true, false, true) => &sql.claim_types,
+        };
+        let mut with_due = args;
+        if !request.due.is_empty() {
+            with_due[3] = Arg::Floats(&request.due);
+        }
+        let pick = if is_typed { &sql.pick_types } else { &sql.pick };
+        let claimed = self.run_claim(session, claim, &with_due).await;
+        let mut claim = match claimed {
+            // One bad row must not block the others, so find out which it is.
+            Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, &args, &skipped, e).await?,
+            claimed => claimed?,
+        };
+        if looks_for_postponed && claim.jobs.len() < request.limit {
+            postponed.forget_due(now);
+        }
+        claim.jobs.iter_mut().for_each(|job| job.lease = request.lease);
+        Ok(claim)
+    }
+
+    pub(super) async fn run_claim(
+        &self,
+        session: &Session,
+        sql: &str,
+        args: &[Arg<'_>],
+    ) -> Result<Claim, Error> {
+        let lines = session.query_prepared(sql, args).await?;
+        let mut claim = Claim::default();
+        if let Some(suspects) = lines.first().and_then(|line| line.cell(15)) {
+            claim.suspects = serde_json::from_str(suspects).unwrap_or_default();
+        }
+        for line in &lines {
+            claim.gave_up = line.number(12).unwrap_or(0);
+            claim.took = Duration::try_from_secs_f64(line.number(13).unwrap_or(0.0)).unwrap_or_default();
+            let (Some(id), Some(token)) = (line.cell(0), line.cell(1)) else { continue };
+            let text = |i: usize| line.cell(i).map(str::to_owned);
+            let attempts: Option<i64> = line.number(5);
+            let job = Job {
+                queue: self.name().to_owned(),
+                id: id.to_owned(),
+                idempotency_key: text(11).unwrap_or_else(|| format!("{}/{id}", self.name())),
+                token: token.to_owned(),
+                job_type: text(2).unwrap_or_default(),
+                payload: text(3).unwrap_or_default(),
+                is_payload_missing: line.is_true(14),
+                key: text(4),
+                // If the table counts failures rather than claims, add 1 for this attempt.
+                attempt: match self.inner.profile.attempts_count {
+                    crate::queue::profile::AttemptsCount::Claims => attempts,
+                    crate::queue::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),
+                },
+                max_attempts: line.number(6),
+                // `None` for infinity and dates outside chrono's range
+                expires: line
+                    .number(7)
+                    .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64)),
+                lease: Duration::ZERO,
+                was_expired: line.is_true(8),
+                was_scheduled: line.is_true(9),
+                reason: None,
+            };
+            let due: f64 = line.number(10).unwrap_or(f64::NEG_INFINITY);
+            claim.last_due = claim.last_due.max(Mark(due));
+            claim.due.push(Mark(due));
+            claim.jobs.push(job);
+        }
+        claim.sort();
+        Ok(claim)
+    }
+
+    /// Fetches the payload of a claimed job. `None` if the caller has lost the lease.
+    ///
+    /// Fails if the server can't send the payload, or if no data arrives for 30 seconds.
+    pub async fn payload(&self, session: &Session, id: &str, token: &str) -> Result<Option<String>, Error> {
+        let mut payload: Option<Vec<u8>> = None;
+        let params: [Param<'_>; 2] = [(&id, Type::TEXT), (&token, Type::TEXT)];
+        session
+            .each_row(&self.inner.sql.payload, &params, STANDSTILL, |row| {
+                let size = usize::try_from(row.field::<i32>(0)?).unwrap_or(0);
+                let all = payload.get_or_insert_with(|| Vec::with_capacity(size));
+                all.extend_from_slice(row.field(1)?);
+                Ok(())
+            })
+            .await?;
+        let text = payload.map(String::from_utf8).transpose();
+        text.map_err(|_| Error::Value("the payload isn't valid UTF-8".to_owned()))
+    }
+
+    /// Finds out when a claim with these options could next take a job. Locks no rows.
+    pub async fn next_due(
+        &self,
+        session: &Session,
+        from: Mark,
+        which: &JobFilter,
+        only_waiting: bool,
+    ) -> Result<NextDue, Error> {
+        let held_back = self.held_back_ids();
+        let skipped = which.skipped_ids(&held_back);
+        let (types, is_typed) = which.types();
+        let sql = &self.inner.sql;
+        let sql = match (only_waiting, is_typed) {
+            (false, false) => &sql.earliest,
+            (false, true) => &sql.earliest_types,
+            (true, false) => &sql.earliest_waiting,
+            (true, true) => &sql.earliest_waiting_types,
+        };
+        let small = Arg::Int(which.only_small.into());
+        let args = [Arg::Float(from.0), Arg::Texts(&skipped), Arg::Texts(&types), small];
+        let lines = session.query_prepared(sql, &args).await?;
+        let in_table = match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {
+            None => NextDue::Nothing,
+            Some(seconds) if seconds <= 0.0 => NextDue::DueNow,
+            Some(seconds) => NextDue::In(Duration::from_secs_f64(seconds.min(86_400.0))),
+        };
+        Ok(self.inner.postponed.next_due(in_table, Instant::now()))
+    }
+}
+
+/// Sorts numeric ids by value, and before all other ids. Those are sorted by length and then as text.
+pub fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
+    let key = |id: &str| (id.parse::<i64>().map_err(drop), id.len());
+    key(a).cmp(&key(b)).then_with(|| a.cmp(b))
+}

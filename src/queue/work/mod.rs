@@ -1,0 +1,29 @@
+//! What pgwake's own producers and workers do: enqueue, claim, finish, heartbeats and pruning.
+//!
+//! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
+//! changed. Handlers never run inside one of these transactions.
+
+mod claim;
+mod enqueue;
+mod finish;
+mod heartbeat;
+mod lost_claims;
+mod postponed;
+mod prune;
+mod reconnects;
+mod scratch;
+mod sql;
+mod steps;
+mod unclaimable;
+
+pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue, compare_ids};
+pub use enqueue::NewJob;
+pub use finish::{Failure, Finished, Giveback};
+pub use heartbeat::{Load, delete_worker, has_workers, read_load, upsert_worker};
+pub use lost_claims::LostClaim;
+pub(super) use postponed::Postponed;
+pub use prune::Pruned;
+pub(crate) use reconnects::{NumberedOutage, write_reconnects};
+pub use scratch::{Tally, mark_scratch};
+pub use steps::{ServerClock, ask_for_watchers, write_steps};
+pub(super) use unclaimable::Refused;

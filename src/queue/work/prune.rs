@@ -1,0 +1,72 @@
+//! Deletes old finished jobs, a page of the table at a time.
+
+use std::time::Duration;
+
+use crate::postgres::{Arg, Error, Session};
+use crate::queue::Queue;
+use crate::queue::profile::Profile;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Pruned {
+    /// Number of rows in the page. Fewer than requested means that the end of the table was reached.
+    pub rows: usize,
+    pub gone: u64,
+    /// Whether any job in the page was created before the retention cutoff.
+    pub early: bool,
+    /// The last id of the page. The next page starts after it.
+    pub last: Option<String>,
+    /// The last id up to which every row from the start of the page was deleted.
+    pub cleared: Option<String>,
+}
+
+impl Queue {
+    /// Why a retention period can't be applied to this queue. `None` if it can.
+    pub fn retention_problem(&self) -> Option<&'static str> {
+        let Profile { columns, states: s, .. } = self.profile();
+        if columns.finished_at.is_none() && columns.done_at.is_none() {
+            Some("its profile names no finished_at and no done_at")
+        } else if columns.created_at.is_none() {
+            // Without it, the scan for old jobs wouldn't know where to stop.
+            Some("its profile names no created_at")
+        } else if s.done.is_empty() || [&s.ready, &s.running, &s.failed].contains(&&s.done) {
+            Some("its profile has no distinct status for done jobs")
+        } else {
+            None
+        }
+    }
+
+    pub fn may_delete(&self) -> bool {
+        self.inner.may_delete
+    }
+
+    /// Whether ids come from a sequence, so that id order is creation order. That isn't true of random ids.
+    pub fn ids_grow(&self) -> bool {
+        self.inner.sequence.is_some()
+    }
+
+    /// Reads the next `limit` rows in id order, starting after the id `after`, and deletes the jobs that have been done
+    /// for longer than `keep`. Skips locked rows, and locks only rows that it deletes.
+    pub async fn prune(
+        &self,
+        session: &Session,
+        keep: Duration,
+        after: Option<&str>,
+        limit: usize,
+    ) -> Result<Pruned, Error> {
+        let (limit, keep) = (Arg::Int(i64::try_from(limit).unwrap_or(i64::MAX)), keep.as_secs_f64());
+        let args = [limit, Arg::Float(keep), Arg::Text(after.unwrap_or_default())];
+        let (sql, args) = match after {
+            None => (&self.inner.sql.prune, &args[..2]),
+            Some(_) => (&self.inner.sql.prune_after, &args[..]),
+        };
+        let lines = session.query_prepared(sql, args).await?;
+        let Some(line) = lines.first() else { return Ok(Pruned::default()) };
+        Ok(Pruned {
+            rows: line.number(0).unwrap_or(0),
+            gone: line.number(1).unwrap_or(0),
+            early: line.is_true(2),
+            last: line.cell(3).map(str::to_owned),
+            cleared: line.cell(4).map(str::to_owned),
+        })
+    }
+}

@@ -1,0 +1,54 @@
+//! Scratch queues are the only queues where practice handlers may mark jobs as done without running them.
+
+use tokio_postgres::types::Type;
+
+use crate::postgres::{Error, Fields, Session};
+use crate::queue::Queue;
+
+/// Marks a queue as scratch. It must be empty, or marked already, because its jobs may be real work.
+pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error> {
+    if queue.is_scratch() {
+        return Ok(());
+    }
+    let relation = queue.profile().relation();
+    // One statement checks and marks, so no job can arrive in between.
+    let marked = session.query(&queue.inner.sql.mark_scratch, &[(&relation, Type::TEXT)]).await?;
+    if marked.is_empty() {
+        return Err(Error::NotApplicable(format!(
+            "queue {} is not empty; only an empty queue can be marked as scratch, because practice handlers mark its \
+             jobs as done without doing them",
+            queue.name()
+        )));
+    }
+    Ok(())
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Tally {
+    pub ready: u64,
+    pub running: u64,
+    pub done: u64,
+    pub failed: u64,
+}
+
+impl Queue {
+    /// Counts every job by reading the whole table: for drills and demos, which check the final state. The monitor's
+    /// counts are capped.
+    pub async fn tally(&self, session: &Session) -> Result<Tally, Error> {
+        let states = &self.inner.profile.states;
+        let rows = session.query(&self.inner.sql.tally, &[]).await?;
+        let mut out = Tally::default();
+        for row in rows {
+            let (state, n): (String, i64) = (row.field(0)?, row.field(1)?);
+            let n = u64::try_from(n).unwrap_or(0);
+            match state {
+                s if s == states.ready => out.ready = n,
+                s if s == states.running => out.running = n,
+                s if s == states.done => out.done = n,
+                s if s == states.failed => out.failed = n,
+                _ => {}
+            }
+        }
+        Ok(out)
+    }
+}

@@ -1,0 +1,190 @@
+//! Statements that claim due jobs and find out when the next one is due.
+//!
+//! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
+//! `docs/sql` shows the finished statements.
+
+use crate::queue::profile::AttemptsCount;
+use crate::queue::sql::{Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
+use crate::text::{quote_ident, quote_literal};
+
+const LEASE_END: &str = "now() + make_interval(secs => $3)";
+
+/// A claim's other parameters are $2 holder, $3 lease in seconds and $5 token.
+const CLAIM: Params = Params {
+    limit: "$1",
+    mark: "$4",
+    ids: "$6",
+    types: "$7",
+    small: "$8",
+    until: DUE_NOW,
+    lock: " for no key update skip locked",
+};
+const EARLIEST: Params =
+    Params { limit: "1", mark: "$1", ids: "$2", types: "$3", small: "$4", until: "< 'infinity'", lock: "" };
+
+/// A method of [`Rows`] that chooses jobs.
+pub(super) type Choice = fn(&Rows<'_>, Listed) -> String;
+
+impl Builder<'_> {
+    /// Claims waiting jobs and those whose lease expired. Names the suspects among them instead of claiming them. The
+    /// suspect that crashed a worker last has the latest expiry and is named last, so it can't keep the others waiting.
+    pub(super) fn claim_due(&self, types: Listed) -> String {
+        self.claim_rows(&self.rows(&self.due_columns(true), &CLAIM).due(types))
+    }
+
+    /// Claims the job whose id is $6, even if it's a suspect.
+    pub(super) fn claim_one(&self) -> String {
+        self.claim_rows(&self.rows(&self.due_columns(false), &CLAIM).by_id())
+    }
+
+    /// A cheaper claim for waiting jobs. It needs no join and no check for leases that expired too often. It checks the
+    /// status again, because a child table may be added at any time, and its rows can have the same ctids.
+    pub(super) fn claim_waiting(&self, choose: Choice, types: Listed) -> String {
+        let p = self.p;
+        if !p.has_index_per_state() || self.types.is_partitioned {
+            return self.claim_rows(&choose(&self.rows(&self.due_columns(true), &CLAIM), types));
+        }
+        let columns = format!("t.ctid as at, {} as id, {} as due", p.id(), p.run_at());
+        let sql = format!(
+            include_str!("claim/claim_waiting.sql"),
+            table = p.relation(),
+            set_claimed = self.set_claimed().join(",\n      "),
+            waiting_rows = nested(&choose(&self.rows(&columns, &CLAIM), types), 4),
+            status = p.status(),
+            ready = quote_literal(&p.states.ready),
+            job_columns = self.job_columns(),
+            timed = self.is_timed(),
+            run_at = p.run_at(),
+            max_payload = MAX_INLINE_PAYLOAD,
+            usual_path = self.usual_path_for_triggers(),
+        );
+        sql.trim_end().to_owned()
+    }
+
+    /// Claims the rows of a select of [`Builder::due_columns`], or marks them as failed if they have no attempt left.
+    ///
+    /// MATERIALIZED enforces the limit under every plan. If the subquery is inlined into a join, it may run again for
+    /// every outer row: it once locked 61 rows with LIMIT 5.
+    ///
+    /// Updating by ctid avoids a second lookup in the primary key. It's safe because this statement has the rows locked.
+    /// Id and partition are compared too, because a ctid is unique only within its partition. A row that another
+    /// transaction changed just before isn't in this snapshot, and waits for the next claim.
+    fn claim_rows(&self, due_rows: &str) -> String {
+        let p = self.p;
+        let mut set = self.set_claimed();
+        if let Some(expiries) = &p.columns.expiries {
+            set.push(format!("{} = {} + d.expired::int", quote_ident(expiries), p.t(expiries)));
+        }
+        let sql = format!(
+            include_str!("claim/claim_due.sql"),
+            due_rows = nested(due_rows, 2),
+            table = p.relation(),
+            set_claimed = set.join(",\n      "),
+            is_same_row = self.is_at("d"),
+            job_columns = self.job_columns(),
+            set_given_up = self.set_given_up().join(",\n      "),
+            max_payload = MAX_INLINE_PAYLOAD,
+            usual_path = self.usual_path_for_triggers(),
+        );
+        sql.trim_end().to_owned()
+    }
+
+    fn due_columns(&self, marks_suspects: bool) -> String {
+        let (p, running) = (self.p, self.p.is_running());
+        let suspect = format!("coalesce(({running}) and ({}), false)", p.is_suspect_when_expired());
+        let lease_end = p.columns.locked_until.as_ref().map_or_else(|| "0".to_owned(), |until| p.t(until));
+        [
+            format!("{}, {} as id", self.place(), p.id()),
+            format!("{} as due", p.claim_order()),
+            format!("({running}) as expired"),
+            format!("({}) as timed", self.is_timed()),
+            format!("({running}) and ({}) as exhausted", p.is_exhausted_when_expired()),
+            format!("{} as suspect", if marks_suspects { &suspect } else { "false" }),
+            format!("{lease_end} as lease_end"),
+        ]
+        .join(",\n       ")
+    }
+
+    /// The columns of a claimed job that its handler gets.
+    fn job_columns(&self) -> String {
+        let (c, small) = (&self.p.columns, self.is_stored_small());
+        let text = |column: &Option<String>| self.text_or_null(column.as_ref(), "text");
+        let number = |column: &Option<String>| self.sent(column.as_ref());
+        [
+            format!("{} as id, {} as token", self.sent(Some(&c.id)), self.p.claim_token()),
+            format!("{} as job_type", text(&c.job_type)),
+            format!("case when {small} then {} end as payload", text(&c.payload)),
+            format!("{small} as small, {} as key", text(&c.key)),
+            format!("{} as attempts, {} as max_attempts", number(&c.attempts), number(&c.max_attempts)),
+            format!("{} as idempotency_key", text(&c.idempotency_key)),
+        ]
+        .join(",\n    ")
+    }
+
+    /// Whether a job became due later than it was created, so that no wake-up announced it.
+    fn is_timed(&self) -> String {
+        let Some(created) = &self.p.columns.created_at else { return "false".to_owned() };
+        // Adding a second to PostgreSQL's maximum timestamp would raise an error.
+        format!(
+            "case when {0} < '10000-01-01' then {1} > {0} + interval '1 second' else false end",
+            self.p.t(created),
+            self.p.run_at()
+        )
+    }
+
+    /// The caller chooses the token, so that it can give the jobs back even if the response is lost. One token is
+    /// enough for the whole claim, because it's always compared together with the id. Wrapping a value in `(select …)`
+    /// evaluates it once instead of per row.
+    fn set_claimed(&self) -> Vec<String> {
+        let (p, c) = (self.p, &self.p.columns);
+        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.running))];
+        set.extend(self.set(c.locked_by.as_ref(), "$2"));
+        set.extend(self.set(c.locked_until.as_ref(), &format!("(select {LEASE_END})")));
+        set.extend(self.set(c.lease_token.as_ref(), "(select $5::uuid)"));
+        set.extend(self.set(c.started_at.as_ref(), "now()"));
+        if p.attempts_count == AttemptsCount::Claims
+            && let Some(attempts) = &c.attempts
+        {
+            set.push(format!("{} = {} + 1", quote_ident(attempts), p.t(attempts)));
+        }
+        set
+    }
+
+    fn set_given_up(&self) -> Vec<String> {
+        let (p, c) = (self.p, &self.p.columns);
+        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.failed))];
+        set.extend(p.clear_lease());
+        let mut why = "'lease expired on the last attempt'".to_owned();
+        if let Some(expiries) = &c.expiries {
+            let next = format!("{} + 1", p.t(expiries));
+            set.push(format!("{} = {next}", quote_ident(expiries)));
+            why = format!("'lease expired ' || {next} || ' times without a result'");
+        }
+        // CONCAT leaves out a part that is null.
+        let part = |words: &str, column: Option<&String>| {
+            column.map_or_else(String::new, |column| format!(", '{words}' || {}::text", p.t(column)))
+        };
+        let holder = part("; held by ", c.locked_by.as_ref());
+        let until =
+            part(if holder.is_empty() { "; held until " } else { " until " }, c.locked_until.as_ref());
+        set.extend(self.set(c.last_error.as_ref(), &format!("concat({why}{holder}{until})")));
+        set.extend(self.set(c.finished_at.as_ref(), "now()"));
+        set
+    }
+
+    /// The ids of the jobs that a claim would choose, without locking them.
+    pub(super) fn pick(&self, types: Listed) -> String {
+        let columns = format!("{} as id, {} as due", self.p.id(), self.p.claim_order());
+        format!("select r.id::text from (\n  {}\n) r", nested(&self.rows(&columns, &PICK).due(types), 2))
+    }
+
+    /// Seconds until the next job is due.
+    pub(super) fn earliest(&self, choose: Choice, types: Listed) -> String {
+        let columns = format!("{} as id, {} as due", self.p.id(), self.p.due());
+        format!(
+            "select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text\n\
+             from (\n  {}\n) r",
+            nested(&choose(&self.rows(&columns, &EARLIEST), types), 2)
+        )
+    }
+}

@@ -1,0 +1,264 @@
+//! Statements that finish, renew or give back claimed jobs. They find each job by primary key and change it only if the
+//! caller still holds the lease.
+
+use crate::queue::profile::{AttemptsCount, MAX_ATTEMPTS};
+use crate::queue::sql::Builder;
+use crate::text::{quote_ident, quote_literal};
+
+/// The SQL that follows `unnest(`: ids and tokens. `place` is the 1-based array position.
+const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
+
+/// Like [`PAIRS`], with errors and delays.
+const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
+
+/// Tolerance, in seconds, for adjustments to the server's clock since a claim.
+const CLOCK_STEP: u32 = 10;
+/// Payloads are sent in chunks of this many bytes.
+const PART: u32 = 262_144;
+
+impl Builder<'_> {
+    /// Updates or deletes the jobs whose id, token and state show that the caller still holds the lease. Returns each
+    /// changed job's position in the input arrays, and whether the job has now failed permanently.
+    ///
+    /// Rows locked by another session are skipped, which also avoids deadlocks. Waiting for one row that somebody holds
+    /// in an open transaction would let the whole batch's leases expire. For jobs missing from the result,
+    /// [`Builder::still`] distinguishes locked rows from lost leases.
+    fn fenced(&self, change: &str, extra: &str, input: &str, gave_up: &str) -> String {
+        let p = self.p;
+        format!(
+            "with held as materialized (\n  \
+               select {place}, {id} as id, f.*\n  \
+               from unnest({input} join {rel} t on {is_leased}{extra}\n  \
+               {lock} of t skip locked\n\
+             ), did as (\n  \
+               {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up\n\
+             )\n\
+             select * from did where {usual_path}",
+            // A handler may have inserted a row with a foreign key to its job. That lock conflicts only with a delete.
+            lock = if change.starts_with("delete") { "for update" } else { "for no key update" },
+            usual_path = self.usual_path_for_triggers(),
+            place = self.place(),
+            at = self.is_at("f"),
+            rel = p.relation(),
+            id = p.id(),
+            is_leased = self.is_leased("f.job", "f.token"),
+        )
+    }
+
+    /// Whether the job is running, and its lease has this token.
+    fn is_leased(&self, id: &str, token: &str) -> String {
+        let p = self.p;
+        let (running, id_type) = (p.is_running_by_key(), &self.types.id);
+        format!("{} = {id}::{id_type} and {} = {token} and {running}", p.id(), p.claim_token())
+    }
+
+    /// Like [`Builder::finish`], but waits for locked rows. It locks each row once instead of twice, which saves a quarter of
+    /// the work. The caller sets a very short lock timeout and then falls back to the other statement. If a row changes while
+    /// it waits, the server checks the conditions again. Manual: "Read Committed Isolation Level".
+    ///
+    /// Returning one row per job would cost more than checking the tokens, so the result is a single row: `all`, or an
+    /// array with the input positions of the changed jobs.
+    pub(super) fn finish_at_once(&self, change: &str) -> String {
+        format!(
+            "with did as (\n  \
+               {change} unnest({PAIRS}\n  where {is_leased}\n  \
+               returning f.place\n\
+             )\n\
+             select case when (select count(*) from did) = cardinality($1::text[]) then 'all' else array(select place from did)::text end\n\
+             where {usual_path}",
+            usual_path = self.usual_path_for_triggers(),
+            is_leased = self.is_leased("f.job", "f.token"),
+        )
+    }
+
+    /// $1 ids, $2 tokens. Returns the array positions of the jobs that are still leased with their token. With `alive`,
+    /// expired leases are excluded.
+    pub(super) fn still(&self, alive: bool) -> String {
+        let alive = if alive { self.is_alive() } else { String::new() };
+        let (relation, is_leased) = (self.p.relation(), self.is_leased("f.job", "f.token"));
+        format!("select f.place::text\nfrom unnest({PAIRS} join {relation} t on {is_leased}{alive}")
+    }
+
+    /// Finishes jobs. `change` is a delete for queues that keep no history, or an update with [`Builder::set_done`].
+    pub(super) fn finish(&self, change: &str) -> String {
+        self.fenced(change, "", PAIRS, "false")
+    }
+
+    pub(super) fn set_done(&self) -> Vec<String> {
+        let c = &self.p.columns;
+        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&self.p.states.done))];
+        set.extend(self.p.clear_lease());
+        set.extend(self.set(c.finished_at.as_ref(), "now()"));
+        set.extend(self.set(c.done_at.as_ref(), "now()"));
+        set
+    }
+
+    pub(super) fn update(&self, set: &[String]) -> String {
+        format!("update {} t set {}\nfrom", self.p.relation(), set.join(", "))
+    }
+
+    pub(super) fn failed(&self) -> String {
+        let p = self.p;
+        let c = &p.columns;
+        let last = p.is_last_failure();
+        let mut set = vec![format!(
+            "{} = case when {last} then {} else {} end",
+            quote_ident(&c.status),
+            self.state(&p.states.failed),
+            self.state(&p.states.ready)
+        )];
+        set.extend(p.clear_lease());
+        if p.attempts_count == AttemptsCount::Failures
+            && let Some(attempts) = &c.attempts
+        {
+            // The count is capped at max_attempts, because a higher value could overflow the column.
+            let next = match &c.max_attempts {
+                Some(max) => {
+                    format!("case when {0} < {1} then {0} + 1 else {0} end", p.t(attempts), p.t(max))
+                }
+                None => format!("{} + 1", p.t(attempts)),
+            };
+            set.push(format!("{} = {next}", quote_ident(attempts)));
+        }
+        let due = format!(
+            "case when {last} then {} else now() + make_interval(secs => f.delay) end",
+            p.t(&c.run_at)
+        );
+        set.extend(self.set(Some(&c.run_at), &due));
+        set.extend(self.set(c.last_error.as_ref(), "f.error"));
+        set.extend(self.set(c.finished_at.as_ref(), &format!("case when {last} then now() end")));
+        let gave_up = format!("{} = {}", p.status(), quote_literal(&p.states.failed));
+        self.fenced(&self.update(&set), "", FAILURES, &gave_up)
+    }
+
+    /// $1 ids, $2 tokens, $3 reasons, $4 delays in seconds. The attempt doesn't count.
+    pub(super) fn defer(&self) -> String {
+        let p = self.p;
+        let c = &p.columns;
+        let mut status = self.state(&p.states.ready);
+        let mut gave_up = "false".to_owned();
+        let mut set = p.clear_lease();
+        if p.attempts_count == AttemptsCount::Claims
+            && let Some(attempts) = &c.attempts
+        {
+            if c.lease_token.is_some() {
+                set.push(format!("{} = greatest({} - 1, 0)", quote_ident(attempts), p.t(attempts)));
+            } else if let Some(max) = &c.max_attempts {
+                // Holder and attempt number act as the fencing token, so a number must not be reused. Raise
+                // max_attempts instead of refunding the attempt. The job fails before a smallint would overflow.
+                let last = format!("{} >= {MAX_ATTEMPTS}", p.t(max));
+                status =
+                    format!("case when {last} then {} else {status} end", self.state(&p.states.failed));
+                set.push(format!(
+                    "{} = case when {last} then {max} else {max} + 1 end",
+                    quote_ident(max),
+                    max = p.t(max)
+                ));
+                set.extend(self.set(c.finished_at.as_ref(), &format!("case when {last} then now() end")));
+                gave_up = format!("{} = {}", p.status(), quote_literal(&p.states.failed));
+            }
+        }
+        set.push(format!("{} = {status}", quote_ident(&c.status)));
+        // Without a delay, the job keeps its place in the due order.
+        let due = format!(
+            "case when f.delay > 0 then now() + make_interval(secs => f.delay) else {} end",
+            p.t(&c.run_at)
+        );
+        set.extend(self.set(Some(&c.run_at), &due));
+        set.extend(self.set(c.last_error.as_ref(), "f.error"));
+        self.fenced(&self.update(&set), "", FAILURES, &gave_up)
+    }
+
+    pub(super) fn give_back(&self) -> String {
+        self.fenced(
+            &self.update(&self.set_given_back("f.refund")),
+            "",
+            "$1::text[], $2::text[], $3::int[]) with ordinality as f(job, token, refund, place)",
+            "false",
+        )
+    }
+
+    fn set_given_back(&self, refund: &str) -> Vec<String> {
+        let p = self.p;
+        let c = &p.columns;
+        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.ready))];
+        set.extend(p.clear_lease());
+        set.extend(self.set(c.started_at.as_ref(), "null"));
+        // If holder and attempt number act as the fencing token, a number must not be reused, so there is no refund.
+        if p.attempts_count == AttemptsCount::Claims
+            && c.lease_token.is_some()
+            && let Some(attempts) = &c.attempts
+        {
+            set.push(format!("{} = greatest({} - {refund}, 0)", quote_ident(attempts), p.t(attempts)));
+        }
+        set
+    }
+
+    /// $1 holder, $2 token, $3 and $4 ids and tokens of the jobs the worker knows it holds, $5 seconds since the claim
+    /// was sent, $6 lease in seconds.
+    ///
+    /// Tokens aren't indexed, so the leases are found by their expiry, which is roughly known. Without a token column,
+    /// any job that is leased to the worker but not listed in $3 and $4 is attributed to the lost claim.
+    pub(super) fn undo_claim(&self) -> String {
+        let (p, c) = (self.p, &self.p.columns);
+        let Some(until) = c.locked_until.as_ref().map(|until| p.t(until)) else { return String::new() };
+        let taken = match (&c.lease_token, &c.locked_by) {
+            (Some(token), _) => format!("{}::text = $2", p.t(token)),
+            (None, Some(holder)) => format!(
+                "{}::text = $1 and not exists (select from unnest($3::text[], $4::text[]) k(id, token)\n      \
+                 where k.id = {}::text and k.token = {})",
+                p.t(holder),
+                p.id(),
+                p.token()
+            ),
+            (None, None) => return String::new(),
+        };
+        format!(
+            "with held as materialized (\n  \
+               select {place}, {id} as id\n  from {rel} t\n  \
+               where {running} and {until} <= now() + make_interval(secs => $6)\n    \
+                 and {until} >= now() + make_interval(secs => $6 - $5 - {CLOCK_STEP}) and {taken}\n  \
+               for no key update of t\n\
+             ), did as (\n  {update} held f\n  where {at}\n  returning 1\n)\n\
+             select count(*)::text from did where {usual_path}",
+            usual_path = self.usual_path_for_triggers(),
+            place = self.place(),
+            id = p.id(),
+            rel = p.relation(),
+            running = p.is_running(),
+            update = self.update(&self.set_given_back("1")),
+            at = self.is_at("f"),
+        )
+    }
+
+    /// $1 id, $2 token. Returns the payload in ordered chunks. Each row also has the total size in bytes.
+    pub(super) fn payload(&self) -> String {
+        let p = self.p;
+        let Some(payload) = &p.columns.payload else { return String::new() };
+        // Without OFFSET 0 the payload would be read and converted again for each chunk.
+        format!(
+            "select octet_length(p.bytes), substring(p.bytes from n for {PART})\n\
+             from (select textsend({payload}::text) as bytes from {rel} t\n      \
+                   where {is_leased} offset 0) p,\n     \
+                  lateral generate_series(1, greatest(octet_length(p.bytes), 1), {PART}) n",
+            payload = p.t(payload),
+            rel = p.relation(),
+            is_leased = self.is_leased("$1::text", "$2"),
+        )
+    }
+
+    fn is_alive(&self) -> String {
+        self.p
+            .columns
+            .locked_until
+            .as_ref()
+            .map_or_else(String::new, |u| format!(" and {} > now()", self.p.t(u)))
+    }
+
+    pub(super) fn renew(&self) -> String {
+        let Some(until) = &self.p.columns.locked_until else { return String::new() };
+        let set = vec![format!("{} = now() + make_interval(secs => $3)", quote_ident(until))];
+        let alive = self.is_alive();
+        self.fenced(&self.update(&set), &alive, PAIRS, "false")
+    }
+}

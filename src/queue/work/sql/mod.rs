@@ -1,0 +1,77 @@
+//! Builds the statements of pgwake's own workers and producers.
+
+mod claim;
+mod enqueue;
+mod finish;
+mod prune;
+
+use crate::queue::sql::{Builder, Listed, Statements};
+use crate::text::{quote_ident, quote_literal};
+use claim::Choice;
+
+impl Builder<'_> {
+    /// Adds the statements of pgwake's own workers and producers.
+    pub(in crate::queue) fn with_work(&self, others: Statements) -> Statements {
+        let p = self.p;
+        let (done, remove) =
+            (self.update(&self.set_done()), format!("delete from {} t using", p.relation()));
+        let due: Choice = |rows, types| rows.due(types);
+        let waiting: Choice = |rows, types| rows.waiting(types);
+        let waiting_at: Choice = |rows, types| rows.waiting_at(types);
+        Statements {
+            claim: self.claim_due(Listed::AllBut),
+            claim_types: self.claim_due(Listed::Only),
+            claim_waiting: self.claim_waiting(waiting, Listed::AllBut),
+            claim_waiting_types: self.claim_waiting(waiting, Listed::Only),
+            claim_due_at: self.claim_waiting(waiting_at, Listed::AllBut),
+            claim_due_at_types: self.claim_waiting(waiting_at, Listed::Only),
+            claim_one: self.claim_one(),
+            undo_claim: self.undo_claim(),
+            payload: self.payload(),
+            pick: self.pick(Listed::AllBut),
+            pick_types: self.pick(Listed::Only),
+            earliest: self.earliest(due, Listed::AllBut),
+            earliest_types: self.earliest(due, Listed::Only),
+            earliest_waiting: self.earliest(waiting, Listed::AllBut),
+            earliest_waiting_types: self.earliest(waiting, Listed::Only),
+            done: self.finish(&done),
+            done_at_once: self.finish_at_once(&done),
+            failed: self.failed(),
+            defer: self.defer(),
+            give_back: self.give_back(),
+            renew: self.renew(),
+            still: self.still(false),
+            still_alive: self.still(true),
+            remove: self.finish(&remove),
+            remove_at_once: self.finish_at_once(&remove),
+            prune: self.prune(false),
+            prune_after: self.prune(true),
+            enqueue: self.enqueue(p.channel.as_deref()),
+            enqueue_quiet: self.enqueue(None),
+            tally: format!("select {}::text, count(*) from {} t group by 1", p.status(), p.relation()),
+            mark_scratch: format!(
+                "insert into pgwake.scratch (relation)\nselect $1 where not exists (select from {})\n\
+                 on conflict (relation) do update set relation = excluded.relation\nreturning 1",
+                p.relation()
+            ),
+            ..others
+        }
+    }
+
+    /// Like [`USUAL_PATH`], but switches the search_path only if an update or delete may fire a trigger that needs it.
+    /// Switching makes the server replan the statement on every execution.
+    fn usual_path_for_triggers(&self) -> String {
+        format!(
+            "(select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c\n    \
+             where c.oid = {}::regclass and (c.relkind = 'p' or c.relhassubclass or exists (\n      \
+             select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0\n      \
+             and g.tgname <> 'pgwake_plain_sql'))) is not null",
+            quote_literal(&self.p.relation())
+        )
+    }
+
+    /// An item of a SET list. `None` if there's no such column, or if it records when the job was created.
+    fn set(&self, column: Option<&String>, value: &str) -> Option<String> {
+        column.filter(|c| !self.p.records_creation(c)).map(|c| format!("{} = {value}", quote_ident(c)))
+    }
+}
