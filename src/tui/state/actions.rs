@@ -1,6 +1,6 @@
 //! The sampling interval, and copying.
 
-use super::lists::List;
+use super::listing::lists::List;
 use super::{App, notice};
 use crate::model::{Intent, Now};
 

@@ -1,9 +1,9 @@
 //! Puts the cursor on a finding's culprit when a person presses a key that the finding offers.
 
-use super::lists::{List, arrange};
-use super::selection::RowKey;
-use super::sessions::key_without_session;
-use super::table::Row;
+use super::listing::lists::{List, arrange};
+use super::listing::selection::RowKey;
+use super::listing::sessions::key_without_session;
+use super::listing::table::Row;
 use super::{App, Screen, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::why_job_waits::is_growing;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::dialog::Dialog;
-use super::lists::List;
+use super::dialogs::dialog::Dialog;
+use super::listing::lists::List;
 use super::{App, Screen, notice};
 use crate::model::{Intent, JobDetail, JobFacts, JobRow, Now};
 

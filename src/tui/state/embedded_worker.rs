@@ -1,6 +1,6 @@
 //! The key that starts and stops the dashboard's own worker, and the queues that the worker serves.
 
-use super::dialog::Dialog;
+use super::dialogs::dialog::Dialog;
 use super::{App, WorkerSetup, notice, refuse};
 use crate::config::keys::Action;
 use crate::model::{Embedded, FoundHandler, Intent, Now, QueueFacts};

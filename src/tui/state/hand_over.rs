@@ -1,7 +1,7 @@
 //! The hand-over report of the moment on the screen.
 
-use super::dialog::Dialog;
-use super::events::{Line, Tone};
+use super::dialogs::dialog::Dialog;
+use super::log::events::{Line, Tone};
 use super::{App, QueueState};
 use crate::diagnosis::FleetView;
 use crate::export;

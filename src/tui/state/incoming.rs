@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::events::Tone;
+use super::log::events::Tone;
 use super::{App, World};
 use crate::diagnosis::{Change, Facts, is_server_wide};
 use crate::export::reconnect_text;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::dialog::JobView;
-use super::lists::{List, arrange, type_lines};
-use super::table::Table;
+use super::dialogs::dialog::JobView;
+use super::listing::lists::{List, arrange, type_lines};
+use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected};
 use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
 

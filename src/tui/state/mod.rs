@@ -8,54 +8,39 @@
 //! ```
 
 mod actions;
-mod alert_list;
-mod board;
-mod checklist;
-pub mod command_palette;
 mod culprit;
 mod details;
-pub mod dialog;
+mod dialogs;
 mod embedded_worker;
-pub mod events;
-mod guide;
 mod hand_over;
-pub mod history;
 mod incoming;
 mod jobs;
-pub mod lists;
-mod memory;
+mod lessons;
+mod listing;
+mod log;
 mod navigation;
-mod on_record;
-pub mod operation_popup;
-pub mod outcome;
-pub mod playback;
-mod queue_lines;
+mod past;
 mod queues;
-mod rows;
-mod seen_types;
-pub mod selection;
-pub mod sessions;
 mod setup;
-pub mod start_operation;
-pub mod table;
-pub mod table_view;
-mod tables;
-mod time;
 pub mod timeline;
 mod update;
 mod verdict;
 mod world;
 
-pub(super) use alert_list::{AlertList, FOLD};
-pub(super) use board::Board;
 pub(super) use culprit::{Aim, aim_of};
+pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
-pub(crate) use memory::Memory;
-pub use playback::Playing;
-pub(super) use queue_lines::QueueLine;
+pub(super) use listing::alert_list::{AlertList, FOLD};
+pub(super) use listing::board::Board;
+pub(super) use listing::queue_lines::QueueLine;
+pub use listing::{lists, selection, sessions, table};
+pub use log::events;
+pub(crate) use past::memory::Memory;
+pub use past::playback::Playing;
+pub use past::time::Past;
+pub use past::{history, playback};
 pub use setup::{FleetPart, Setup, WorkerSetup};
-pub use time::Past;
 pub use update::update;
 pub(super) use verdict::VerdictText;
 pub use world::{QueueState, World};
@@ -72,12 +57,11 @@ use crate::diagnosis::headline::{self, Diagnosis, Inputs};
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Finding, FleetView, Judged};
 use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample};
-use crate::tui::state::lists::{List, arrange};
-use dialog::Dialog;
-use events::refusal_text;
-use lists::{TypeLine, WorkerLine};
-use sessions::SessionLine;
-use table::Table;
+use dialogs::dialog::Dialog;
+use listing::lists::{List, TypeLine, WorkerLine, arrange};
+use listing::sessions::SessionLine;
+use listing::table::Table;
+use log::events::refusal_text;
 
 pub(crate) const MAX_FILTER_CHARS: usize = 64;
 
@@ -121,7 +105,7 @@ pub struct App {
     /// The data and time that the screen shows while it's frozen.
     frozen: Option<Box<(World, Now)>>,
     past: Past,
-    journal: memory::Journal,
+    journal: past::memory::Journal,
     /// Seconds that the charts show, if a person has chosen that.
     chart_span: Option<u64>,
     current: usize,
@@ -154,7 +138,7 @@ pub struct App {
     /// Sampling interval chosen by key, milliseconds.
     pace: Option<u64>,
     /// Demo only: the evidence for the fault whose guide is open.
-    checklist: Option<checklist::Checklist>,
+    checklist: Option<lessons::checklist::Checklist>,
     pub theme: usize,
     /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,

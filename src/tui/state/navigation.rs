@@ -1,11 +1,12 @@
 //! Navigation: cursor, sort order, screens, opening the selected row and going back.
 
-use super::dialog::Dialog;
+use super::dialogs::dialog::Dialog;
 use super::jobs::{open_cause, open_job, open_selected_job, open_type};
-use super::lists::{List, arrange};
-use super::selection::Selection;
-use super::table::Table;
-use super::{App, LIST_CHROME, Screen, arrange_lists, board, change_filter, notice};
+use super::listing::board;
+use super::listing::lists::{List, arrange};
+use super::listing::selection::Selection;
+use super::listing::table::Table;
+use super::{App, LIST_CHROME, Screen, arrange_lists, change_filter, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::find;
 use crate::diagnosis::queue_row::RowKind;
@@ -231,7 +232,9 @@ pub(super) fn next_queue(app: &mut App, now: Now) {
         return notice(app, "there is no other queue in this database", now);
     }
     if n > FEW {
-        app.dialog = Some(super::dialog::Dialog::Palette(super::command_palette::Palette::of_queues(app)));
+        app.dialog = Some(super::dialogs::dialog::Dialog::Palette(
+            super::dialogs::command_palette::Palette::of_queues(app),
+        ));
         return;
     }
     show_queue(app, (app.current + 1) % n);

@@ -1,6 +1,6 @@
 //! Follows the list of queues: drops those that are gone, and keeps the selection on the same queue.
 
-use super::lists::List;
+use super::listing::lists::List;
 use super::navigation::show_queue;
 use super::{App, Dialog, Screen, arrange_lists, notice};
 use crate::model::{Intent, LeaseDetail, Now, QueueFacts};

@@ -1,25 +1,26 @@
 //! Handles keys and events: changes the state, and returns what to send or do.
 
 use super::actions::{change_interval, copy_selected};
-use super::command_palette::Palette;
-use super::dialog::Dialog;
+use super::dialogs::command_palette::Palette;
+use super::dialogs::dialog::Dialog;
+use super::dialogs::outcome::{Item, Outcome};
+use super::dialogs::start_operation;
+use super::dialogs::tables::{explain_table, on_table_event};
 use super::embedded_worker::{on_handler, toggle_worker};
-use super::guide::{close_guide, follow_fault, note_evidence, on_guide};
 use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
-use super::lists::{List, arrange};
+use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
+use super::listing::lists::{List, arrange};
+use super::listing::{alert_list, board};
+use super::log::on_record::{log_changes, on_audited, on_last_hour};
 use super::navigation::{
     FEW, go_back, move_cursor, next_list, next_queue, open_selected, page_height, reverse_list, select_row,
     show_all_queues, show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze,
     toggle_slow_motion,
 };
-use super::on_record::{log_changes, on_audited, on_last_hour};
-use super::outcome::{Item, Outcome};
+use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
-use super::tables::{explain_table, on_table_event};
-use super::time::step_in_time;
-use super::{AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen};
-use super::{alert_list, board, culprit, details, start_operation, verdict};
+use super::{AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, verdict};
 use crate::config::keys::{Action, Key};
 use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
@@ -405,7 +406,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Copy => return copy_selected(app, now),
         Action::Report => return Some(super::hand_over::hand_over(app, now)),
         Action::SaveRecording => return Some(Intent::SaveRecording),
-        Action::ChartSpan => super::time::next_chart_span(app, now),
+        Action::ChartSpan => super::past::time::next_chart_span(app, now),
         Action::Redraw => return Some(Intent::Redraw),
         Action::Suspend => return Some(Intent::Suspend),
         Action::Help => app.dialog = Some(Dialog::Help { top: 0 }),

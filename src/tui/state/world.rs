@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
-use super::events::Log;
-use super::seen_types::SeenTypes;
+use super::listing::seen_types::SeenTypes;
+use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
 use crate::diagnosis::series::Series;

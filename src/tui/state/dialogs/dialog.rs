@@ -1,16 +1,15 @@
 //! Dialogs, and what keys do in them.
 
 use super::command_palette::Palette;
-use super::lists::WorkerLine;
 pub use super::operation_popup::Popup;
-use super::outcome::Item;
-use super::sessions::{Held, SessionLine};
+use super::outcome::{Item, Outcome, close_on_any_leave};
 use super::table_view::TableView;
 use crate::config::Keymap;
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
 use crate::model::{Fault, Intent, JobAction, JobDetail, Lesson, Payload, Screen};
-use crate::tui::state::outcome::{Outcome, close_on_any_leave};
+use crate::tui::state::listing::lists::WorkerLine;
+use crate::tui::state::listing::sessions::{Held, SessionLine};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobView {
@@ -25,7 +24,7 @@ pub struct JobView {
 
 impl JobView {
     /// Stores a newer response. A refresh doesn't include the payload, so a payload that's already loaded is kept.
-    pub(super) fn answer(&mut self, mut detail: JobDetail) {
+    pub(in crate::tui::state) fn answer(&mut self, mut detail: JobDetail) {
         let kept = self.detail.as_ref().and_then(JobDetail::payload).filter(|p| p.text.is_some());
         if let Some(kept) = kept.filter(|_| detail.payload().is_some_and(|p| p.text.is_none())) {
             detail.set_payload(kept.clone());
@@ -90,19 +89,19 @@ pub struct Choice {
 pub const MENU_KEYS: &str = "123456789abcdefghi";
 
 impl Dialog {
-    pub(super) fn of_faults(faults: &[Fault]) -> Self {
+    pub(in crate::tui::state) fn of_faults(faults: &[Fault]) -> Self {
         let choice = |f: &Fault| Choice { title: f.title(), expect: f.expect(), intent: Intent::Fault(*f) };
         Self::Menu { title: "Break something", list: faults.iter().map(choice).collect(), at: 0 }
     }
 
-    pub(super) fn of_lessons() -> Self {
+    pub(in crate::tui::state) fn of_lessons() -> Self {
         let choice =
             |l: Lesson| Choice { title: l.title(), expect: l.name(), intent: Intent::Lesson(Some(l)) };
         Self::Menu { title: "Show me", list: Lesson::ALL.map(choice).to_vec(), at: 0 }
     }
 
     /// First visible row of a text that scrolls.
-    pub(super) fn top(&mut self) -> Option<&mut usize> {
+    pub(in crate::tui::state) fn top(&mut self) -> Option<&mut usize> {
         match self {
             Self::Help { top }
             | Self::Details { top }
@@ -184,7 +183,7 @@ impl Dialog {
 }
 
 /// How many rows a key scrolls. The arrow keys work regardless of the keymap, because the mouse wheel sends them.
-pub(super) fn distance(key: Key, keys: &Keymap) -> Option<isize> {
+pub(in crate::tui::state) fn distance(key: Key, keys: &Keymap) -> Option<isize> {
     match (key, keys.lookup(key, |scope| scope == Scope::Everywhere)) {
         (Key::Up, _) | (_, Some(Action::Up)) => Some(-1),
         (Key::Down, _) | (_, Some(Action::Down)) => Some(1),

@@ -8,10 +8,10 @@ use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
 use super::history::{History, Scratch, trim_lists};
-use super::{App, World, arrange_lists, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::QueueAlerts;
 use crate::model::{Backlog, Embedded, Event, LinkState, ListenState, Now, Sample, Stamped};
+use crate::tui::state::{App, World, arrange_lists, notice};
 
 const STRIDE: Duration = Duration::from_secs(60);
 
@@ -32,7 +32,7 @@ pub struct Past {
 }
 
 impl Past {
-    pub(super) fn keep_sample(&mut self, world: &World, sample: &Sample, now: Now) {
+    pub(in crate::tui::state) fn keep_sample(&mut self, world: &World, sample: &Sample, now: Now) {
         let saved = SavedSample {
             sample: trim_lists(sample),
             alerts: world.queue(&sample.queue).map(|q| q.alerts.clone()).unwrap_or_default(),
@@ -44,12 +44,12 @@ impl Past {
         history.push(&saved, now.mono, now.wall, &mut self.scratch);
     }
 
-    pub(super) fn keep_backlog(&mut self, backlog: &Backlog, now: Now) {
+    pub(in crate::tui::state) fn keep_backlog(&mut self, backlog: &Backlog, now: Now) {
         let history = self.backlogs.entry(backlog.queue.clone()).or_default();
         history.push(backlog, now.mono, now.wall, &mut self.scratch);
     }
 
-    pub(super) fn forget(&mut self, queues: &HashSet<String>) {
+    pub(in crate::tui::state) fn forget(&mut self, queues: &HashSet<String>) {
         self.samples.retain(|name, _| !queues.contains(name));
         self.backlogs.retain(|name, _| !queues.contains(name));
     }
@@ -63,7 +63,7 @@ impl Past {
     }
 
     /// All samples and backlogs in order of time, as a recording has them.
-    pub(super) fn events(&self) -> impl Iterator<Item = Stamped> {
+    pub(in crate::tui::state) fn events(&self) -> impl Iterator<Item = Stamped> {
         let samples = self.samples.values().map(|history| (history, true));
         let all = samples.chain(self.backlogs.values().map(|history| (history, false)));
         let mut moments: Vec<(Duration, &History, bool)> = all
@@ -113,7 +113,7 @@ impl Past {
 }
 
 /// Shows an earlier or later moment: one sample or, for the `Much…` actions, a minute away.
-pub(super) fn step_in_time(app: &mut App, action: Action, now: Now) {
+pub(in crate::tui::state) fn step_in_time(app: &mut App, action: Action, now: Now) {
     let shown = app.queue().and_then(|q| q.sample.as_ref()).map_or(now.mono, |s| s.1);
     let Some(history) = app.queue().and_then(|q| app.past.history(&q.name)) else {
         return notice(app, "no sample has arrived yet", now);
@@ -152,7 +152,7 @@ pub(super) fn step_in_time(app: &mut App, action: Action, now: Now) {
 }
 
 /// Steps through the times that the charts can show.
-pub(super) fn next_chart_span(app: &mut App, now: Now) {
+pub(in crate::tui::state) fn next_chart_span(app: &mut App, now: Now) {
     let (span, text) = match app.chart_span {
         None => (Some(60), "the last minute"),
         Some(60) => (Some(600), "the last 10 minutes"),

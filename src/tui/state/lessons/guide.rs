@@ -1,12 +1,12 @@
 //! The state of the demo's guide: the checklist of a lesson or a fault.
 
 use super::checklist::Checklist;
-use super::{App, Screen, notice};
 use crate::diagnosis::Level;
 use crate::model::{Event, Guide, Injection, InjectionStage, Intent, Now};
+use crate::tui::state::{App, Screen, notice};
 
 /// Lets the checklist of a fault see an event.
-pub(super) fn note_evidence(app: &mut App, event: &Event, now: Now) {
+pub(in crate::tui::state) fn note_evidence(app: &mut App, event: &Event, now: Now) {
     if let Some(checklist) = &mut app.checklist {
         checklist.note(event, &app.world);
         // No sample arrives while the server is down.
@@ -17,7 +17,7 @@ pub(super) fn note_evidence(app: &mut App, event: &Event, now: Now) {
 }
 
 /// Ticks off what has come true.
-pub(super) fn follow_fault(app: &mut App, now: Now) {
+pub(in crate::tui::state) fn follow_fault(app: &mut App, now: Now) {
     let Some((guide, since)) = app.world.guide.as_ref().filter(|(guide, _)| !guide.is_over()) else {
         return;
     };
@@ -31,7 +31,7 @@ pub(super) fn follow_fault(app: &mut App, now: Now) {
     }
 }
 
-pub(super) fn on_guide(app: &mut App, guide: Guide, now: Now) {
+pub(in crate::tui::state) fn on_guide(app: &mut App, guide: Guide, now: Now) {
     if let Some(injection) = guide.injection.clone() {
         return on_injection(app, guide, injection, now);
     }
@@ -69,7 +69,7 @@ fn on_injection(app: &mut App, mut guide: Guide, injection: Injection, now: Now)
 }
 
 /// Closes the panel that explains a lesson or fault. Closing a lesson resumes the producers.
-pub(super) fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
+pub(in crate::tui::state) fn close_guide(app: &mut App, now: Now) -> Option<Intent> {
     let (guide, _) = app.world.guide.as_ref()?;
     if guide.is_running() {
         notice(app, "the lesson is still running", now);

@@ -1,10 +1,10 @@
 //! The list of alerts: problems first, and all others folded into one row.
 
-use super::App;
-use super::dialog::{Dialog, distance};
 use crate::config::keys::Key;
 use crate::diagnosis::{FINDINGS, Judged, Phase, Verdict, find};
 use crate::model::Now;
+use crate::tui::state::App;
+use crate::tui::state::dialogs::dialog::{Dialog, distance};
 
 /// The position of the cursor while it's on the row that stands for the folded alerts.
 pub(crate) const FOLD: usize = usize::MAX;
@@ -51,13 +51,13 @@ impl AlertList {
         [&self.problems, rest].concat()
     }
 
-    pub(super) fn first(&self) -> usize {
+    pub(in crate::tui::state) fn first(&self) -> usize {
         self.problems.first().copied().unwrap_or(FOLD)
     }
 }
 
 /// Moves the cursor or unfolds the list, if that's what the key does. Returns whether it did.
-pub(super) fn on_key(app: &mut App, key: Key, now: Now) -> bool {
+pub(in crate::tui::state) fn on_key(app: &mut App, key: Key, now: Now) -> bool {
     let Some(Dialog::Alerts { at }) = app.dialog else { return false };
     let list = AlertList::new(app, now);
     let next = match distance(key, app.keys()) {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::{App, Msg, Setup, update};
 use crate::model::{Event, Now, Stamped};
+use crate::tui::state::{App, Msg, Setup, update};
 
 /// Position and speed of a replay, for the status line.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -1,14 +1,14 @@
 //! Starts operations: finds their target on the screen, and opens the popup.
 
 use super::dialog::Dialog;
-use super::lists::List;
 use super::operation_popup::Popup;
-use super::sessions::Held;
-use super::{App, Screen, notice, refuse};
 use crate::model::{
     Ending, Intent, JobAction, JobMatch, JobRow, JobState, Now, Operation, Which, session_name,
 };
 use crate::operations::preview_end;
+use crate::tui::state::listing::lists::List;
+use crate::tui::state::listing::sessions::Held;
+use crate::tui::state::{App, Screen, notice, refuse};
 
 /// Whether this action is possible in the state of the selected job.
 pub fn fits_selected(app: &App, action: JobAction) -> bool {
@@ -40,7 +40,7 @@ fn writable_queue(app: &mut App, action: &str, now: Now) -> Option<String> {
 }
 
 /// Asks the user to confirm `action` on one job. `state` is the job's last known state.
-pub(super) fn on_job(
+pub(in crate::tui::state) fn on_job(
     app: &mut App,
     action: JobAction,
     queue: String,
@@ -57,7 +57,7 @@ pub(super) fn on_job(
 }
 
 /// Asks the user to confirm `action` on the selection: a job, a worker's leases, or the failed jobs of a type or cause.
-pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
+pub(in crate::tui::state) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
     let selection = &app.table(app.list()).selection;
     let id = selection.key().map(|key| key.id.clone());
     let selected = match app.list() {
@@ -104,7 +104,7 @@ pub(super) fn on_selected(app: &mut App, action: JobAction, now: Now) -> Option<
 
 /// Asks the user to confirm `action` on all jobs that match the current list: expired leases, or failed jobs of a type
 /// or cause.
-pub(super) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
+pub(in crate::tui::state) fn on_all(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
     let queue = writable_queue(app, action.word(), now)?;
     let mut only = JobMatch::default();
     if action == JobAction::Release {
@@ -152,7 +152,7 @@ fn filtered_workers(app: &App) -> Option<Vec<String>> {
 }
 
 /// Asks whether to pause the selected type, or to resume it or its queue.
-pub(super) fn on_type(app: &mut App, now: Now) -> Option<Intent> {
+pub(in crate::tui::state) fn on_type(app: &mut App, now: Now) -> Option<Intent> {
     let queue = writable_queue(app, "pause", now)?;
     let line = app.selected_type();
     let Some(mut job_type) = line.map(|line| line.named_queue.as_ref().unwrap_or(&line.job_type).clone())
@@ -173,13 +173,13 @@ pub(super) fn on_type(app: &mut App, now: Now) -> Option<Intent> {
     open(app, Operation::Pause { queue, job_type, on })
 }
 
-pub(super) fn on_queue(app: &mut App, now: Now) -> Option<Intent> {
+pub(in crate::tui::state) fn on_queue(app: &mut App, now: Now) -> Option<Intent> {
     let queue = writable_queue(app, "send a wake-up", now)?;
     open(app, Operation::Wake { queue })
 }
 
 /// Asks whether to end the selected session. The server checks the role's privileges.
-pub(super) fn on_session(app: &mut App, how: Ending, now: Now) {
+pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
     if let Some(why) = app.connection_refusal() {
         return refuse(app, how.word(), &why, now);
     }

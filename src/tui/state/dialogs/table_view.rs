@@ -52,7 +52,7 @@ impl TableView {
         (self.reading, self.answer, self.trouble, self.is_waiting) = (Some(reading), None, None, false);
     }
 
-    pub(super) fn key(&mut self, key: Key) -> Outcome {
+    pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
         if self.answer.is_some() {
             return self.answer_key(key);
         }

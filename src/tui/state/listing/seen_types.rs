@@ -12,7 +12,7 @@ const KEPT_FOR: Duration = Duration::from_secs(600);
 const MOST: usize = 200;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct SeenTypes {
+pub(in crate::tui::state) struct SeenTypes {
     by_key: BTreeMap<String, Seen>,
 }
 
@@ -25,7 +25,7 @@ struct Seen {
 }
 
 impl SeenTypes {
-    pub(super) fn note(&mut self, lines: Vec<TypeLine>, at: Duration) {
+    pub(in crate::tui::state) fn note(&mut self, lines: Vec<TypeLine>, at: Duration) {
         self.by_key.retain(|_, seen| at.saturating_sub(seen.at) < KEPT_FOR);
         for TypeLine { key, job_type, named_queue, .. } in lines {
             if self.by_key.len() < MOST || self.by_key.contains_key(&key) {

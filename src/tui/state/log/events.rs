@@ -41,7 +41,7 @@ pub struct Line {
     /// Queue and id of the job that the line is about.
     pub job: Option<(String, String)>,
     /// Whether it's an action that wasn't done in this dashboard.
-    pub(super) is_by_other: bool,
+    pub(in crate::tui::state) is_by_other: bool,
     fold: Option<Fold>,
 }
 
@@ -69,7 +69,7 @@ impl Log {
         self.lines.len().checked_sub(row + 1).and_then(|at| self.lines.get(at))
     }
 
-    pub(super) fn forget_after(&mut self, at: Duration) {
+    pub(in crate::tui::state) fn forget_after(&mut self, at: Duration) {
         while self.lines.back().is_some_and(|l| l.at > at) {
             self.lines.pop_back();
         }
@@ -79,7 +79,7 @@ impl Log {
         self.add(now, tone, text.into(), None);
     }
 
-    pub(super) fn push_alert(&mut self, now: Now, queue: &str, change: &Change) {
+    pub(in crate::tui::state) fn push_alert(&mut self, now: Now, queue: &str, change: &Change) {
         let Change { alert, fired, figure, title, .. } = change;
         let (tone, text) = match fired {
             true => {
@@ -99,7 +99,7 @@ impl Log {
     }
 
     /// Adds a line on something that happened at an earlier time.
-    pub(super) fn insert(&mut self, when: Now, tone: Tone, text: String) -> &mut Line {
+    pub(in crate::tui::state) fn insert(&mut self, when: Now, tone: Tone, text: String) -> &mut Line {
         let is_later = |line: &Line| line.at > when.mono || line.at == when.mono && line.wall > when.wall;
         let place = self.lines.iter().rposition(|line| !is_later(line)).map_or(0, |before| before + 1);
         self.add_at(place, when, tone, text)
@@ -219,7 +219,7 @@ impl Log {
 }
 
 /// `can't release: not connected`. `action` is a verb phrase; `this` and `stopping` (in recordings) become "do that".
-pub(super) fn refusal_text(action: &str, why: &str) -> String {
+pub(in crate::tui::state) fn refusal_text(action: &str, why: &str) -> String {
     let action = if matches!(action, "this" | "stopping") { "do that" } else { action };
     format!("can't {action}: {why}")
 }

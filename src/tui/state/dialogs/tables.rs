@@ -1,13 +1,13 @@
 //! Opens the dialog about the shown table, and handles what the network thread says about tables.
 
 use super::dialog::Dialog;
-use super::events::Tone;
 use super::table_view::TableView;
-use super::{App, notice, refuse};
 use crate::config::keys::Action;
 use crate::model::{Intent, Now, TableEvent, TableIntent};
+use crate::tui::state::log::events::Tone;
+use crate::tui::state::{App, notice, refuse};
 
-pub(super) fn explain_table(app: &mut App, now: Now) -> Option<Intent> {
+pub(in crate::tui::state) fn explain_table(app: &mut App, now: Now) -> Option<Intent> {
     let in_replay = app.playing.is_some().then(|| "this is a recording".to_owned());
     if let Some(why) = in_replay.or_else(|| app.world.link_refusal()) {
         refuse(app, "read the table", &why, now);
@@ -19,7 +19,7 @@ pub(super) fn explain_table(app: &mut App, now: Now) -> Option<Intent> {
     Some(Intent::Table(TableIntent::Explain { queue }))
 }
 
-pub(super) fn on_table_event(app: &mut App, event: TableEvent, now: Now) {
+pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, now: Now) {
     let view = match &mut app.dialog {
         Some(Dialog::Table(view)) => Some(view),
         _ => None,

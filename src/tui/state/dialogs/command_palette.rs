@@ -1,10 +1,9 @@
 //! Command palette: finds actions, queues, themes and runbooks by name, and jobs by id.
 
-use super::outcome::Outcome;
-use super::{App, Dialog, MAX_FILTER_CHARS, QueueState};
+use super::outcome::{Item, Outcome};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::is_server_wide;
-use crate::tui::state::outcome::Item;
+use crate::tui::state::{App, Dialog, MAX_FILTER_CHARS, QueueState};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
@@ -31,7 +30,7 @@ impl Entry {
 }
 
 impl Palette {
-    pub(super) fn of_queues(app: &App) -> Self {
+    pub(in crate::tui::state) fn of_queues(app: &App) -> Self {
         let entries = queue_entries(app);
         let at = app.current.min(entries.len().saturating_sub(1));
         let found = (0..entries.len()).collect();
@@ -39,7 +38,7 @@ impl Palette {
     }
 
     /// Updates a queue's entry after a new sample.
-    pub(super) fn refresh_queue(app: &mut App, name: &str) {
+    pub(in crate::tui::state) fn refresh_queue(app: &mut App, name: &str) {
         if !matches!(app.dialog, Some(Dialog::Palette(_))) {
             return;
         }
@@ -53,7 +52,7 @@ impl Palette {
     }
 
     /// Replaces the entries of the queues, which may have come and gone. The cursor stays on its entry.
-    pub(super) fn relist_queues(app: &mut App) {
+    pub(in crate::tui::state) fn relist_queues(app: &mut App) {
         if !matches!(app.dialog, Some(Dialog::Palette(_))) {
             return;
         }
@@ -69,7 +68,7 @@ impl Palette {
         palette.at = at.unwrap_or(0);
     }
 
-    pub(super) fn new(app: &App) -> Self {
+    pub(in crate::tui::state) fn new(app: &App) -> Self {
         let mut entries = Vec::new();
         let offered = app.keys().iter().filter(|b| app.offers(b.scope) && b.action != Action::Palette);
         // keys that aren't in the footer are less useful
@@ -122,7 +121,7 @@ impl Palette {
         }
     }
 
-    pub(super) fn key(&mut self, key: Key) -> Outcome {
+    pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
         let last = self.found.len().saturating_sub(1);
         match key {
             Key::Esc => return Outcome::Close,

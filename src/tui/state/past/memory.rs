@@ -12,7 +12,7 @@ const KEEP: usize = 10_000;
 
 /// The events of the last hour, without samples, job lists and the workers' single steps.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Journal {
+pub(in crate::tui::state) struct Journal {
     events: VecDeque<Stamped>,
     /// The newest of the forgotten events that describe a state, such as the connection's.
     states: Vec<Event>,
@@ -21,7 +21,7 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub(super) fn keep(&mut self, event: &Event, now: Now) {
+    pub(in crate::tui::state) fn keep(&mut self, event: &Event, now: Now) {
         let mono_ms = u64::try_from(now.mono.as_millis()).unwrap_or(u64::MAX);
         match event {
             Event::Sample(_) | Event::Backlog(_) | Event::Jobs(_) | Event::Job(_) | Event::Moments(_) => {
@@ -74,8 +74,8 @@ fn state_of(event: &Event) -> Option<&'static str> {
 /// A copy of what a dashboard remembers.
 #[derive(Clone, Debug)]
 pub(crate) struct Memory {
-    pub(super) journal: Journal,
-    pub(super) past: Past,
+    pub(in crate::tui::state) journal: Journal,
+    pub(in crate::tui::state) past: Past,
 }
 
 impl Memory {

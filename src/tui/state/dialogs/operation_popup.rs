@@ -31,7 +31,7 @@ pub struct Popup {
 }
 
 impl Popup {
-    pub(super) fn new(operation: Operation, preview: Option<Preview>) -> Self {
+    pub(in crate::tui::state) fn new(operation: Operation, preview: Option<Preview>) -> Self {
         let phase = if preview.is_some() { Phase::Asking } else { Phase::Loading };
         let (typed, step) = (String::new(), String::new());
         Self { operation, preview, typed, shows_sql: false, phase, step }
@@ -82,7 +82,7 @@ impl Popup {
         text.parse::<u64>().is_err()
     }
 
-    pub(super) fn key(&mut self, key: Key) -> Outcome {
+    pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
         if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {
             self.typed += &rest;
             return Outcome::Stay;
@@ -125,7 +125,7 @@ impl Popup {
         Outcome::Stay
     }
 
-    pub(super) fn answer(&mut self, event: &ActionEvent) {
+    pub(in crate::tui::state) fn answer(&mut self, event: &ActionEvent) {
         match (event, &mut self.phase) {
             (ActionEvent::Preview(preview), Phase::Loading) if preview.operation == self.operation => {
                 self.phase = match &preview.refusal {

@@ -6,11 +6,12 @@ use chrono::{DateTime, Utc};
 
 use super::sessions::{self, SessionLine};
 use super::table::{Row, Table};
-use super::{App, JobsView, Screen, events};
 use crate::diagnosis::Facts;
 use crate::model::{
     Backlog, Cause, Holder, JobRow, JobState, JobTimes, Lease, LibraryWorker, Now, Pause, WorkerRow,
 };
+use crate::tui::state::log::events;
+use crate::tui::state::{App, JobsView, Screen};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum List {
@@ -41,7 +42,7 @@ impl List {
     ];
 }
 
-pub(super) fn arrange(app: &mut App, list: List) {
+pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
     fn all<T>(_: &T) -> bool {
         true
     }
@@ -91,7 +92,7 @@ impl App {
         &self.lists[list as usize]
     }
 
-    pub(super) fn table_mut(&mut self, list: List) -> &mut Table {
+    pub(in crate::tui::state) fn table_mut(&mut self, list: List) -> &mut Table {
         &mut self.lists[list as usize]
     }
 

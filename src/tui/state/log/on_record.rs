@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
-use super::App;
 use super::events::Tone;
 use crate::export::happenings::{
     self, Happening, describe_audited, describe_past, describe_pause, paused_jobs,
 };
 use crate::model::{Audited, LastHour, Now, Pause, Sample};
+use crate::tui::state::App;
 
 /// Marks a line that was rebuilt from the tables.
 const FROM_TABLE: &str = " (from the table)";
@@ -36,7 +36,7 @@ fn log_all(
     }
 }
 
-pub(super) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
+pub(in crate::tui::state) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
     if let Some(text) = describe_past(&rebuilt) {
         app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
     }
@@ -48,7 +48,7 @@ pub(super) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour,
 }
 
 /// Call it before the sample is stored.
-pub(super) fn log_changes(app: &mut App, sample: &Sample, now: Now) {
+pub(in crate::tui::state) fn log_changes(app: &mut App, sample: &Sample, now: Now) {
     let state = app.world.queue_or_insert(&sample.queue);
     let before = state.sample.as_ref().map(|(before, _)| before.clone());
     let deaths = happenings::deaths(sample);
@@ -89,7 +89,7 @@ fn log_pauses(app: &mut App, before: Option<&Sample>, sample: &Sample, now: Now)
     }
 }
 
-pub(super) fn on_audited(app: &mut App, entries: &[Audited], now: Now) {
+pub(in crate::tui::state) fn on_audited(app: &mut App, entries: &[Audited], now: Now) {
     app.world.has_audit = true;
     let server_now = app.live_server_now(now);
     let has_acted = app.world.log.last_acted.is_some_and(|at| now.mono <= at + ECHO);

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::setup::Setup;
-use super::world::{QueueState, World};
 use crate::diagnosis::{Verdict, headline};
 use crate::model::{
     BURST, ByType, Effect, Event, Expected, Injection, InjectionStage, LOST_LISTEN, Link, LinkState,
     Listen, ListenState, Moments, Now, POISON, Reading, Sample, ScanReason, Sign, Step, WorkerRow,
 };
+use crate::tui::state::setup::Setup;
+use crate::tui::state::world::{QueueState, World};
 
 /// Workers report every 5 s. An effect that hasn't shown this long after its fault has ended never will.
 const LAST_REPORTS: TimeDelta = TimeDelta::seconds(6);
@@ -21,7 +21,7 @@ const PILE: f64 = 0.001;
 const WAITS_S: f64 = 2.0;
 
 #[derive(Clone, Debug)]
-pub(super) struct Checklist {
+pub(in crate::tui::state) struct Checklist {
     injection: Injection,
     began: DateTime<Utc>,
     /// When the demo had injected the fault. Samples from before don't count.
@@ -45,7 +45,7 @@ struct Item {
 }
 
 impl Checklist {
-    pub(super) fn new(injection: Injection, world: &World, now: Now) -> Self {
+    pub(in crate::tui::state) fn new(injection: Injection, world: &World, now: Now) -> Self {
         let queue = world.queue(injection.queue());
         let workers = queue.and_then(|q| q.sample.as_ref()?.0.workers.value()).into_iter().flatten();
         let mut checks = injection.checks();
@@ -106,7 +106,7 @@ impl Checklist {
     }
 
     /// Remembers the evidence in an event, because the next sample won't have it.
-    pub(super) fn note(&mut self, event: &Event, world: &World) {
+    pub(in crate::tui::state) fn note(&mut self, event: &Event, world: &World) {
         match event {
             Event::Link(Link::Down(_)) | Event::Listen(Listen::Down { .. }) => {
                 self.saw(Sign::OwnSessionLost)
@@ -159,7 +159,13 @@ impl Checklist {
     }
 
     /// Ticks off every item that has come true. `lasted` is the time since the fault began.
-    pub(super) fn follow(&mut self, world: &World, setup: &Setup, now: Now, lasted: Duration) {
+    pub(in crate::tui::state) fn follow(
+        &mut self,
+        world: &World,
+        setup: &Setup,
+        now: Now,
+        lasted: Duration,
+    ) {
         let mut is_turn = true;
         for at in 0..self.items.len() {
             let Item { check, outcome } = &self.items[at];

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use super::lists::{List, arrange};
 use super::queue_lines::{Fold, QueueLine, keep_order, put_in_order};
-use super::setup::FleetPart;
-use super::{App, QueueState};
 use crate::config::keys::Action;
 use crate::diagnosis::queue_row::{self, QueueRow};
 use crate::diagnosis::{FleetView, Level, Phase, is_server_wide};
 use crate::model::{Intent, Now};
+use crate::tui::state::setup::FleetPart;
+use crate::tui::state::{App, QueueState};
 
 /// After a key, the rows keep their places for this long.
 const READING: Duration = Duration::from_secs(15);
@@ -22,12 +22,12 @@ const BETWEEN_VERDICTS: Duration = Duration::from_millis(900);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Board {
-    pub(super) is_open: bool,
+    pub(in crate::tui::state) is_open: bool,
     /// The fleet, without its rows.
     pub fleet: Option<FleetView>,
     /// Worst first.
     pub rows: Vec<QueueRow>,
-    pub(super) lines: Vec<QueueLine>,
+    pub(in crate::tui::state) lines: Vec<QueueLine>,
     pub is_unfolded: bool,
     /// The member whose dashboard is about to open.
     pub opening: Option<String>,
@@ -95,7 +95,7 @@ impl App {
         Some(Elsewhere { row, more: here.len() + self.board.elsewhere.len() - 1 })
     }
 
-    pub(super) fn has_trouble_elsewhere(&self) -> bool {
+    pub(in crate::tui::state) fn has_trouble_elsewhere(&self) -> bool {
         !self.board.elsewhere.is_empty() || self.other_queues_in_trouble().next().is_some()
     }
 
@@ -110,20 +110,20 @@ impl App {
 }
 
 /// Shows the table, with the cursor on the worst row.
-pub(super) fn open(app: &mut App) {
+pub(in crate::tui::state) fn open(app: &mut App) {
     app.board =
         Board { is_open: true, elsewhere: std::mem::take(&mut app.board.elsewhere), ..Board::default() };
     *app.table_mut(List::Queues) = Default::default();
 }
 
-pub(super) fn note_key(app: &mut App, now: Now) {
+pub(in crate::tui::state) fn note_key(app: &mut App, now: Now) {
     if app.board.is_open {
         app.board.key_at = Some(now.mono);
     }
 }
 
 /// Takes the newest view of the fleet. A new problem rings the bell.
-pub(super) fn on_fleet(app: &mut App, mut view: FleetView) -> Option<Intent> {
+pub(in crate::tui::state) fn on_fleet(app: &mut App, mut view: FleetView) -> Option<Intent> {
     let mut rows = std::mem::take(&mut view.rows);
     if let Some(FleetPart::Member(own)) = &app.setup.fleet {
         rows.retain(|row| row.level() >= Level::Warn && row.target != own.target);
@@ -146,7 +146,7 @@ fn set_rows(board: &mut Board, rows: Vec<QueueRow>) -> bool {
 }
 
 /// Brings the table up to date, if it's on the screen.
-pub(super) fn refresh(app: &mut App, now: Now) {
+pub(in crate::tui::state) fn refresh(app: &mut App, now: Now) {
     if !app.board.is_open {
         return;
     }

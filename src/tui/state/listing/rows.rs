@@ -2,12 +2,12 @@
 
 use chrono::{DateTime, Utc};
 
-use super::events;
 use super::lists::{EXPIRY, TypeLine, WorkerLine};
 use super::selection::RowKey;
 use super::sessions::{Held, SessionLine};
 use super::table::{Column, QUEUE, Row, Value, fixed, growing};
 use crate::model::{Cause, JobRow, JobState, Lease};
+use crate::tui::state::log::events;
 
 fn number(n: f64) -> Option<Value> {
     Some(Value::Number(n))

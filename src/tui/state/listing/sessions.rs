@@ -1,8 +1,8 @@
 //! Rows of the Sessions screen: a tree of blockers and the sessions that wait for them.
 
-use super::App;
 use super::selection::RowKey;
 use crate::model::{Session, SessionMark, VacuumBlocker, VacuumBlockerKind};
+use crate::tui::state::App;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Held {
@@ -45,7 +45,7 @@ fn blocker_key(p: &VacuumBlocker) -> RowKey {
     }
 }
 
-pub(super) fn key_without_session(kind: VacuumBlockerKind, name: &str) -> RowKey {
+pub(in crate::tui::state) fn key_without_session(kind: VacuumBlockerKind, name: &str) -> RowKey {
     RowKey { id: name.to_owned(), token: format!("{kind:?}") }
 }
 

@@ -74,7 +74,7 @@ impl Row for QueueLine {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fold {
+pub(in crate::tui::state) enum Fold {
     Closed,
     /// The healthy queues follow their sum.
     Open,

@@ -1,0 +1,9 @@
+//! Dialogs and popups: what opens them, and what keys do in them.
+
+pub mod command_palette;
+pub mod dialog;
+pub mod operation_popup;
+pub mod outcome;
+pub mod start_operation;
+pub mod table_view;
+pub(super) mod tables;

@@ -1,0 +1,4 @@
+//! The event log.
+
+pub mod events;
+pub(super) mod on_record;
