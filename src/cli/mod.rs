@@ -154,6 +154,7 @@ pub fn main() -> ExitCode {
         }
         Err(e) => Err(Failure::usage(one_line(&e))),
     };
+    crate::postgres::wait_for_all_sessions();
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -243,8 +244,13 @@ fn block_on(command: impl Future<Output = Outcome>) -> Outcome {
 fn run_to_end<T>(run: impl Future<Output = T>) -> Result<T, Failure> {
     let runtime = runtime()?;
     let done = runtime.block_on(run);
-    runtime.shutdown_timeout(THREADS_END);
+    end_runtime(runtime);
     Ok(done)
+}
+
+fn end_runtime(runtime: tokio::runtime::Runtime) {
+    runtime.block_on(crate::postgres::let_sessions_end());
+    runtime.shutdown_timeout(THREADS_END);
 }
 
 /// Finds where to connect, from the options, the connection string, the target, the environment and the defaults.

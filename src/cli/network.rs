@@ -13,7 +13,7 @@ use super::handler::{HandlerSource, JobHandler};
 use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
-use super::{Connect, Failure, first_contact, open_sampler, runtime, settings};
+use super::{Connect, Failure, end_runtime, first_contact, open_sampler, runtime, settings};
 use crate::config;
 use crate::demo::Demo;
 use crate::model::{Audited, Event, Sink};
@@ -54,12 +54,14 @@ pub(super) struct Opened {
     runtime: Detached,
 }
 
-/// A runtime that may be dropped anywhere, even inside another, and waits for none of its threads then.
+/// A runtime that may be dropped anywhere, even inside another. A thread of its own ends it then.
 struct Detached(Option<Runtime>);
 
 impl Drop for Detached {
     fn drop(&mut self) {
-        self.0.take().into_iter().for_each(Runtime::shutdown_background);
+        if let Some(runtime) = self.0.take() {
+            let _ = thread("closing").spawn(|| end_runtime(runtime));
+        }
     }
 }
 
@@ -76,6 +78,7 @@ impl Opened {
     pub(super) fn run(mut self, screen: ScreenEnds) {
         if let Some(runtime) = self.runtime.0.take() {
             runtime.block_on(run_network(self.network, self.connected, self.events, screen));
+            end_runtime(runtime);
         }
     }
 }

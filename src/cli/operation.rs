@@ -235,7 +235,7 @@ async fn run_each(
                     true => print_err("pgwake: stopped; nothing was changed"),
                     false => print_err(format_args!("pgwake: {}", not_tried(left + 1, all.len()))),
                 }
-                std::process::exit(130);
+                return Err(Failure::already_reported(130));
             }
         }
         if operator.stopper().is_stopped() && left > 0 {

@@ -2,6 +2,7 @@
 
 mod backoff;
 mod connect;
+mod connection;
 mod conninfo;
 mod error;
 mod listen;
@@ -18,6 +19,7 @@ mod wakeup_counts;
 pub use backoff::Backoff;
 #[doc(hidden)]
 pub use connect::wants_password;
+pub(crate) use connection::{let_sessions_end, wait_for_all_sessions};
 #[doc(hidden)]
 pub use conninfo::{
     ChannelBinding, Endpoint, Host, Roots, Secret, Setting, Source, SslMode, TargetSessionAttrs, Tls,

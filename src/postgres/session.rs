@@ -8,15 +8,16 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use parking_lot::Mutex;
 use tokio::join;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{AsyncMessage, Client, Row, Statement};
+use tokio_postgres::{Client, Row, Statement};
 
-use super::connect::{self, Messages, Started};
+use super::connect::{self, Started};
+use super::connection::{Connection, connection_closed};
 use super::conninfo::{Conninfo, TrustedOwners};
-use super::error::{Error, Fields, connect_hint, error_details, sqlstate};
+use super::error::{Error, Fields, connect_hint, sqlstate};
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
 use super::session_settings::{BACKEND_INFO, DISABLE_IDLE_TIMEOUT, SETTINGS, SessionSettings};
@@ -52,12 +53,10 @@ pub struct Session {
     pub(super) inbox: Arc<Inbox>,
     place: String,
     purpose: Purpose,
-    ended: watch::Receiver<Option<ErrorDetails>>,
+    connection: Connection,
     lock_timeouts: AtomicU32,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
     plans: Option<Mutex<HashMap<String, Statement>>>,
-    /// Stops the task that reads the socket when the session is dropped.
-    _on_drop: oneshot::Sender<()>,
 }
 
 impl Session {
@@ -65,13 +64,12 @@ impl Session {
         let conninfo = if purpose == Purpose::Listen { conninfo.for_listening() } else { conninfo };
         let name = format!("{}/{}", conninfo.application_name, purpose.suffix());
         // Boxed, because this 17 kB future would otherwise be embedded in every caller's future.
-        let (Started { client, stream }, place) = Box::pin(connect::open(conninfo, &name)).await?;
-        let (set_ended, ended) = watch::channel(None);
-        let (on_drop, dropped) = oneshot::channel();
+        let (Started { client, connection }, place) = Box::pin(connect::open(conninfo, &name)).await?;
         let inbox = Arc::new(Inbox::default());
         // Only LISTEN sessions collect wake-ups. Behind a pooler, other sessions may get some but never drain them.
-        let listening = (purpose == Purpose::Listen).then(|| inbox.clone());
-        tokio::spawn(read_until_ended(stream, set_ended, listening, dropped));
+        if purpose == Purpose::Listen {
+            connection.collect_wakeups(inbox.clone());
+        }
         let mut session = Self {
             client,
             prepared: Box::default(),
@@ -81,10 +79,9 @@ impl Session {
             inbox,
             place,
             purpose,
-            ended,
+            connection,
             lock_timeouts: AtomicU32::new(0),
             plans: None,
-            _on_drop: on_drop,
         };
         session.prepare(purpose, conninfo.trusted.clone()).await.map_err(|e| {
             let (address, loss) = (conninfo.address(), e.details());
@@ -100,9 +97,7 @@ impl Session {
 
     /// Ends the session and waits until the socket is closed, at most a second.
     pub async fn close(self) {
-        let mut ended = self.ended();
-        drop(self);
-        let _ = ended.wait_for(Option::is_some).await;
+        self.connection.close(self.client).await;
     }
 
     /// Appends a worker's name to application_name, for `pg_stat_activity`. The server cuts it at 63 bytes.
@@ -168,12 +163,12 @@ impl Session {
 
     /// Receives the reason when the session ends.
     pub fn ended(&self) -> watch::Receiver<Option<ErrorDetails>> {
-        self.ended.clone()
+        self.connection.ended.clone()
     }
 
     /// Waits for the session to end and returns the reason. The future doesn't keep the session open.
     pub fn wait_ended(&self) -> impl Future<Output = ErrorDetails> + use<> {
-        let mut ended = self.ended.clone();
+        let mut ended = self.connection.ended.clone();
         async move {
             let loss = ended.wait_for(Option::is_some).await.ok().and_then(|loss| loss.clone());
             loss.unwrap_or_else(connection_closed)
@@ -315,7 +310,7 @@ impl Session {
             return owner_check::refusal(message);
         }
         if e.is_closed()
-            && let Some(loss) = self.ended.borrow().clone()
+            && let Some(loss) = self.connection.ended.borrow().clone()
         {
             return Error::Statement(loss);
         }
@@ -323,45 +318,6 @@ impl Session {
     }
 }
 
-fn connection_closed() -> ErrorDetails {
-    ErrorDetails::new(None, "the server closed the connection")
-}
-
 /// Longest time that pgwake waits for a statement. Most limits on the server are shorter.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(10);
 pub(crate) type Param<'a> = (&'a (dyn ToSql + Sync), Type);
-const CLOSE_LIMIT: Duration = Duration::from_secs(1);
-
-async fn read_until_ended(
-    mut stream: Messages,
-    ended: watch::Sender<Option<ErrorDetails>>,
-    inbox: Option<Arc<Inbox>>,
-    dropped: oneshot::Receiver<()>,
-) {
-    let read = read_messages(&mut stream, inbox.as_deref());
-    tokio::pin!(read);
-    let loss = tokio::select! {
-        loss = &mut read => loss,
-        // the driver closes the socket only after the last response, which a frozen server never sends
-        _ = dropped => timeout(CLOSE_LIMIT, &mut read).await.unwrap_or(None),
-    };
-    let _ = ended.send(Some(loss.unwrap_or_else(connection_closed)));
-}
-
-async fn read_messages(stream: &mut Messages, inbox: Option<&Inbox>) -> Option<ErrorDetails> {
-    while let Some(message) = stream.next().await {
-        match message {
-            Ok(AsyncMessage::Notification(n)) => {
-                if let Some(inbox) = inbox {
-                    inbox.add(n.channel(), n.payload());
-                }
-            }
-            Ok(AsyncMessage::Notice(n)) => {
-                log::debug!("server notice {}: {}", n.code().code(), n.message());
-            }
-            Ok(_) => {}
-            Err(e) => return Some(error_details(&e)),
-        }
-    }
-    None
-}

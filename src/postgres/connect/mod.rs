@@ -11,8 +11,6 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use futures_util::future::ready;
-use futures_util::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_postgres::config::{SslMode, SslNegotiation};
@@ -24,8 +22,8 @@ use super::session_settings;
 use crate::model::ErrorDetails;
 use crate::text::clean;
 use auth_guard::Rules;
+pub(super) use start::Started;
 use start::{Encryption, allowed_encryption, log_in, start_over_tcp};
-pub(super) use start::{Messages, Started};
 
 /// Why a connection attempt failed. As in libpq, this decides what is tried next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,17 +132,11 @@ async fn try_hosts(
 pub async fn wants_password(conninfo: &Conninfo) -> bool {
     match open(conninfo, &format!("{}/command", conninfo.application_name)).await {
         Ok((started, _)) => {
-            close(started).await;
+            started.close().await;
             false
         }
         Err(error) => matches!(error, Error::Connect { needs_password: true, .. }),
     }
-}
-
-/// Ends the session properly, so that the server doesn't log a lost connection.
-async fn close(Started { client, mut stream }: Started) {
-    drop(client);
-    let _ = timeout(Duration::from_secs(1), async { while stream.next().await.is_some() {} }).await;
 }
 
 /// Tries every address of a host. Adds the reason of each failed attempt to `failures`.
@@ -267,20 +259,15 @@ fn combine(before: Option<Failure>, mut failed: Failure) -> Failure {
 const SERVER_STATE: &str =
     "select pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only')";
 
-async fn ensure_wanted(mut started: Started, wanted: TargetSessionAttrs) -> Result<Started, Failure> {
+async fn ensure_wanted(started: Started, wanted: TargetSessionAttrs) -> Result<Started, Failure> {
     if wanted == TargetSessionAttrs::Any {
         return Ok(started);
     }
-    let answer = tokio::select! {
-        answer = started.client.simple_query(SERVER_STATE) => answer,
-        // the query only completes while the connection's message stream is polled
-        ended = started.stream.by_ref().try_for_each(|_| ready(Ok(()))) => match ended {
-            Ok(()) => return Err(Failure::new(FailureKind::Lost, "the server closed the connection")),
-            Err(e) => Err(e),
-        },
-    };
-    let rows = answer.map_err(|e| {
-        let loss = error_details(&e);
+    let rows = started.client.simple_query(SERVER_STATE).await.map_err(|e| {
+        let loss = match &*started.connection.ended.borrow() {
+            Some(loss) if e.is_closed() => loss.clone(),
+            _ => error_details(&e),
+        };
         Failure { sqlstate: loss.sqlstate, ..Failure::new(FailureKind::Lost, loss.message) }
     })?;
     let row = rows.iter().find_map(|m| match m {
@@ -296,7 +283,7 @@ async fn ensure_wanted(mut started: Started, wanted: TargetSessionAttrs) -> Resu
         TargetSessionAttrs::Standby if !standby => "the server isn't a standby",
         _ => return Ok(started),
     };
-    close(started).await;
+    started.close().await;
     Err(Failure::new(
         FailureKind::Unwanted,
         format!("{objection}, but target_session_attrs={}", wanted.word()),

@@ -2,23 +2,20 @@
 
 use std::error::Error as _;
 use std::io;
-use std::pin::Pin;
 
-use futures_util::stream::{Stream, poll_fn};
+use futures_util::stream::poll_fn;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::TlsConnect;
-use tokio_postgres::{AsyncMessage, Client, Config, NoTls};
+use tokio_postgres::{Client, Config, NoTls};
 
 use super::auth_guard::{Forbidden, Guarded, Rules};
 use super::{Failure, FailureKind};
+use crate::postgres::connection::{Connection, Messages, connection_closed};
 use crate::postgres::conninfo::{self, Conninfo, Endpoint, Host};
 use crate::postgres::error::error_details;
 use crate::postgres::tls;
-
-pub(in crate::postgres) type Messages =
-    Pin<Box<dyn Stream<Item = Result<AsyncMessage, tokio_postgres::Error>> + Send>>;
 
 /// First message of a connection that wants TLS. Manual: "SSL Session Encryption".
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
@@ -32,7 +29,13 @@ pub(super) enum Encryption {
 
 pub(in crate::postgres) struct Started {
     pub client: Client,
-    pub stream: Messages,
+    pub connection: Connection,
+}
+
+impl Started {
+    pub(super) async fn close(self) {
+        self.connection.close(self.client).await;
+    }
 }
 
 pub(super) async fn start_over_tcp(
@@ -77,13 +80,20 @@ pub(super) async fn log_in<S, T>(
 ) -> Result<Started, Failure>
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    T: TlsConnect<Guarded<S>, Stream: Send + 'static>,
+    T: TlsConnect<Guarded<S>, Stream: Send + 'static, Future: Send> + Send + 'static,
 {
     let is_encrypted = config.get_ssl_mode() != SslMode::Disable;
     let socket = Guarded::new(socket, Some(rules.clone()).filter(|_| !is_encrypted));
-    let started = config.connect_raw(socket, Guarded::new(tls, Some(rules))).await;
-    let (client, mut connection) = started.map_err(|e| login_failure(&e, is_encrypted))?;
-    Ok(Started { client, stream: Box::pin(poll_fn(move |cx| connection.poll_message(cx))) })
+    let config = config.clone();
+    let (connection, logged_in) = Connection::start(async move {
+        let started = config.connect_raw(socket, Guarded::new(tls, Some(rules))).await;
+        let (client, mut driver) = started.map_err(|e| login_failure(&e, is_encrypted))?;
+        let messages: Messages = Box::pin(poll_fn(move |cx| driver.poll_message(cx)));
+        Ok::<_, Failure>((client, messages))
+    });
+    let client =
+        logged_in.await.map_err(|_| Failure::new(FailureKind::Lost, connection_closed().message))??;
+    Ok(Started { client, connection })
 }
 
 fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {

@@ -1,0 +1,147 @@
+//! The task that owns a socket, from the login until the server has been told that the session is over.
+//!
+//! Without that message, the server counts the session in `sessions_abandoned`. So the task outlives its handle for a
+//! moment, to finish a login or a statement. Whoever ends a runtime calls [`let_sessions_end`] first.
+
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures_util::{Stream, StreamExt};
+use parking_lot::{Condvar, Mutex};
+use tokio::runtime::{self, Handle};
+use tokio::sync::{oneshot, watch};
+use tokio::time::{sleep, timeout};
+use tokio_postgres::{AsyncMessage, Client};
+
+use super::error::error_details;
+use super::wakeup_counts::Inbox;
+use crate::model::ErrorDetails;
+
+/// How long a task outlives its handle. The driver ends a session only after the last response, which a frozen server
+/// never sends.
+const CLOSE_LIMIT: Duration = Duration::from_secs(1);
+/// How long the end of a runtime or of the program waits for sessions.
+const EXIT_LIMIT: Duration = Duration::from_millis(500);
+
+/// The runtime of each task.
+static TASKS: Mutex<Vec<runtime::Id>> = Mutex::new(Vec::new());
+static TASK_ENDED: Condvar = Condvar::new();
+
+pub(super) type Messages = Pin<Box<dyn Stream<Item = Result<AsyncMessage, tokio_postgres::Error>> + Send>>;
+
+/// Handle of the task. The session ends when this and its `Client` are dropped.
+pub(super) struct Connection {
+    pub ended: watch::Receiver<Option<ErrorDetails>>,
+    inbox: Arc<OnceLock<Arc<Inbox>>>,
+    _on_drop: oneshot::Sender<()>,
+}
+
+impl Connection {
+    /// Starts the task. The receiver gets the outcome of `login`.
+    pub(super) fn start<E: Send + 'static>(
+        login: impl Future<Output = Result<(Client, Messages), E>> + Send + 'static,
+    ) -> (Self, oneshot::Receiver<Result<Client, E>>) {
+        let (set_ended, ended) = watch::channel(None);
+        let (on_drop, dropped) = oneshot::channel();
+        let (report_login, logged_in) = oneshot::channel();
+        let inbox = Arc::<OnceLock<Arc<Inbox>>>::default();
+        let connection = Self { ended, inbox: inbox.clone(), _on_drop: on_drop };
+        let counted = CountedTask::new();
+        // Boxed, so that its memory is freed after the login.
+        let login = Box::pin(login);
+        tokio::spawn(async move {
+            let _counted = counted;
+            let run = async {
+                match login.await {
+                    Ok((client, messages)) => {
+                        let _ = report_login.send(Ok(client));
+                        read_messages(messages, &inbox).await
+                    }
+                    Err(error) => {
+                        let _ = report_login.send(Err(error));
+                        None
+                    }
+                }
+            };
+            tokio::pin!(run);
+            let loss = tokio::select! {
+                loss = &mut run => loss,
+                _ = dropped => timeout(CLOSE_LIMIT, &mut run).await.unwrap_or(None),
+            };
+            let _ = set_ended.send(Some(loss.unwrap_or_else(connection_closed)));
+        });
+        (connection, logged_in)
+    }
+
+    pub(super) fn collect_wakeups(&self, inbox: Arc<Inbox>) {
+        let _ = self.inbox.set(inbox);
+    }
+
+    /// Ends the session and waits until the socket is closed, at most [`CLOSE_LIMIT`].
+    pub(super) async fn close(self, client: Client) {
+        let mut ended = self.ended.clone();
+        drop(client);
+        drop(self);
+        let _ = ended.wait_for(Option::is_some).await;
+    }
+}
+
+pub(super) fn connection_closed() -> ErrorDetails {
+    ErrorDetails::new(None, "the server closed the connection")
+}
+
+/// Waits briefly until all sessions of the current runtime have ended. Drop them first.
+pub(crate) async fn let_sessions_end() {
+    let runtime = Handle::current().id();
+    let all_ended = async {
+        while TASKS.lock().contains(&runtime) {
+            sleep(Duration::from_millis(1)).await;
+        }
+    };
+    let _ = timeout(EXIT_LIMIT, all_ended).await;
+}
+
+/// Blocks briefly until other threads have ended their sessions. For the end of the program.
+pub(crate) fn wait_for_all_sessions() {
+    TASK_ENDED.wait_while_for(&mut TASKS.lock(), |tasks| !tasks.is_empty(), EXIT_LIMIT);
+}
+
+/// An entry in [`TASKS`].
+struct CountedTask(runtime::Id);
+
+impl CountedTask {
+    fn new() -> Self {
+        let runtime = Handle::current().id();
+        TASKS.lock().push(runtime);
+        Self(runtime)
+    }
+}
+
+impl Drop for CountedTask {
+    fn drop(&mut self) {
+        let mut tasks = TASKS.lock();
+        if let Some(at) = tasks.iter().position(|runtime| *runtime == self.0) {
+            tasks.swap_remove(at);
+        }
+        TASK_ENDED.notify_all();
+    }
+}
+
+async fn read_messages(mut messages: Messages, inbox: &OnceLock<Arc<Inbox>>) -> Option<ErrorDetails> {
+    while let Some(message) = messages.next().await {
+        match message {
+            Ok(AsyncMessage::Notification(n)) => {
+                if let Some(inbox) = inbox.get() {
+                    inbox.add(n.channel(), n.payload());
+                }
+            }
+            Ok(AsyncMessage::Notice(n)) => {
+                log::debug!("server notice {}: {}", n.code().code(), n.message());
+            }
+            Ok(_) => {}
+            Err(e) => return Some(error_details(&e)),
+        }
+    }
+    None
+}
