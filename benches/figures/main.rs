@@ -12,9 +12,15 @@
 //! | `library` | the figures of `pass` and `idle` on a bloated Oban table of ROWS rows | 5 ms, 1 % |
 //! | `traffic` | bytes to and from the server: idle, with 50 queues, with 10,000 leases | 4, 20, 50 kB/s |
 //! | `fleet` | 200 databases: first rows, age of the figures, a fault's delay, memory, CPU | 1, 15, 20 s, 64 MiB, 10 % |
+//! | `far` | `check` on an idle queue over a link of 100 ms | 3 s |
+//! | `worker` | statements of an idle worker in 15 s, beside its heartbeats | 5 |
+//! | `drain` | jobs per second of `pgwake work` | |
+//!
+//! `PGWAKE_BENCH_PROGRAM=OLD:NEW` compares builds in the parts that start the program.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod far;
 #[path = "../../tests/support/fixtures.rs"]
 mod fixtures;
 mod fleet;
@@ -22,17 +28,22 @@ mod frame;
 mod hour;
 mod key;
 mod library;
+mod program;
 mod relay;
 mod server;
 mod site;
 mod terminal;
 mod traffic;
+mod worker;
 
 use std::time::Duration;
 
 fn main() {
     if let Ok(load) = std::env::var(hour::CHILD) {
         return hour::child(&load);
+    }
+    if program::measure_several() {
+        return;
     }
     // cargo adds flags of its own
     let given: Vec<String> = std::env::args().skip(1).filter(|a| !a.starts_with('-')).collect();
@@ -43,7 +54,7 @@ fn main() {
     };
     let [start, idle, large, key, pass, library] =
         ["start", "idle", "large", "key", "pass", "library"].map(wanted);
-    let [traffic, fleet] = ["traffic", "fleet"].map(wanted);
+    let [traffic, fleet, far, worker, drain] = ["traffic", "fleet", "far", "worker", "drain"].map(wanted);
     if wanted("frame") {
         frame::all();
     }
@@ -61,6 +72,15 @@ fn main() {
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     if traffic {
         runtime.block_on(traffic::all());
+    }
+    if far {
+        runtime.block_on(far::all());
+    }
+    if worker {
+        runtime.block_on(worker::idle());
+    }
+    if drain {
+        runtime.block_on(worker::drain());
     }
     if fleet {
         runtime.block_on(fleet::all());

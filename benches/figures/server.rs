@@ -41,7 +41,7 @@ pub fn all(wanted: Wanted, rows: &[u64]) {
         let conninfo = server.conninfo("bench");
         let db = connect(&conninfo).await;
         db.batch_execute("create extension pg_stat_statements").await.unwrap();
-        let migrated = std::process::Command::new(env!("CARGO_BIN_EXE_pgwake"))
+        let migrated = std::process::Command::new(crate::program::path())
             .args(["migrate", &conninfo, "--scratch"])
             .output()
             .unwrap();

@@ -1,6 +1,7 @@
 //! A throwaway server that is reached over TCP with a password, through a relay.
 
 use std::process::Command;
+use std::time::Duration;
 
 use pgwake::demo::{Options, Server};
 use tokio_postgres::Client;
@@ -28,7 +29,7 @@ impl Site {
         let role = format!("create role watcher login password '{PASSWORD}' in role pg_monitor");
         admin.batch_execute(&role).await.unwrap();
         let arguments = ["migrate", &server.conninfo(TEMPLATE)];
-        let migrated = Command::new(env!("CARGO_BIN_EXE_pgwake")).args(arguments).output().unwrap();
+        let migrated = Command::new(crate::program::path()).args(arguments).output().unwrap();
         assert!(migrated.status.success(), "{migrated:?}");
         let site = Self { relay: Relay::to(server.port()).await, admin, server };
         site.run(TEMPLATE, "").await;
@@ -48,6 +49,10 @@ impl Site {
                       grant select on all sequences in schema pgwake to watcher";
         let client = connect(&self.server.conninfo(database)).await;
         client.batch_execute(&format!("{sql}; {grants}")).await.unwrap();
+    }
+
+    pub async fn far_relay(&self, round_trip: Duration) -> Relay {
+        Relay::far_from(self.server.port(), round_trip).await
     }
 
     pub async fn another_relay(&self) -> Relay {

@@ -29,12 +29,11 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts pgwake in a 120×36 terminal. `PGWAKE_BENCH_PROGRAM` names another build, to compare with.
+    /// Starts pgwake in a 120×36 terminal.
     pub fn start(args: &[&str]) -> Self {
         let size = PtySize { rows: 36, cols: 120, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
-        let other = std::env::var_os("PGWAKE_BENCH_PROGRAM");
-        let mut command = CommandBuilder::new(other.unwrap_or(env!("CARGO_BIN_EXE_pgwake").into()));
+        let mut command = CommandBuilder::new(crate::program::path());
         command.args(args);
         command.env("TERM", "xterm-256color");
         command.env("LC_ALL", "C.UTF-8");
