@@ -85,7 +85,7 @@ pub async fn drain() {
     for _ in 0..RUNS {
         client.batch_execute(&fill).await.unwrap();
         let began = Instant::now();
-        let arguments = ["--until-empty", "--batch", "100", "--concurrency", "100", "--budget", "1000000"];
+        let arguments = ["--until-empty", "--batch", "100", "--concurrency", "100", "--budget", "off"];
         assert!(work(&conninfo).args(arguments).status().await.unwrap().success());
         times.push(began.elapsed());
     }

@@ -6,7 +6,7 @@ use super::or_pass;
 use super::owner::Owner;
 use crate::model::{Check, VERSION};
 use crate::postgres::{Error, Fields, Session, sqlstate};
-use crate::queue::{self, Queue};
+use crate::queue::Queue;
 use crate::sampler::server_figures;
 use crate::text::{clean, count, counted, percent, quote_ident, quote_literal};
 
@@ -161,7 +161,7 @@ pub(super) async fn vacuum(session: &Session, queue: &Queue) -> Result<Vec<Check
 
 pub(super) async fn workers(session: &Session, queue: &Queue) -> Result<Check, Error> {
     const CHECK: &str = "workers";
-    let rows = match queue::workers(session, queue.name()).await {
+    let rows = match queue.workers(session).await {
         Err(e) if e.sqlstate() == Some(sqlstate::UNDEFINED_TABLE) => {
             let text = "not checked: this database has no table pgwake.workers";
             // For a table elsewhere, migrate would add two queues that nobody wants.

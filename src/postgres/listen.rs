@@ -316,7 +316,7 @@ async fn find_listen_problem(
     let sql = "select pg_backend_pid(), array(select c from pg_listening_channels() as c),
                       current_setting('transaction_read_only') = 'on'";
     let late = |_| Error::Deadline(config.deadline);
-    let row = timeout(config.deadline, session.query_one(sql, &[])).await.map_err(late)??;
+    let row = timeout(config.deadline, session.query_catalog_one(sql, &[])).await.map_err(late)??;
     let (pid, channels, read_only): (i32, Vec<String>, bool) = (row.get(0), row.get(1), row.get(2));
     if is_read_only.replace(read_only) == Some(false) && read_only {
         return Err(Error::Changed("the server has become read-only"));

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use super::conninfo::TrustedOwners;
 use super::error::{Error, sqlstate};
-use super::prepared::{TextRow, in_parentheses, unique_name};
+use super::prepared::{TextRow, parse_only, unique_name};
 use super::{DEADLINE, Session};
 use crate::model::ErrorDetails;
 use crate::postgres::error::UntrustedOwner;
@@ -136,6 +136,17 @@ struct Parsed {
 }
 
 impl Parsed {
+    /// `locked` is the result of [`LOCKED_RELATIONS`].
+    fn from_rows(locked: &[TextRow]) -> Result<Self, Error> {
+        if locked.len() > 1000 {
+            return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
+        }
+        // look relations up by OID, because a name may refer to another relation by now
+        let asked = |row: &TextRow| asked_row("pg_class", row.cell(0).unwrap_or_default(), row.is_true(1));
+        let names = locked.iter().map(|row| name_of(row, 2)).collect();
+        Ok(Self { asked: locked.iter().map(asked).collect(), names, at: Instant::now() })
+    }
+
     fn is_about(&self, objects: &[Object]) -> bool {
         self.names.iter().eq(objects.iter().map(|object| &object.relation))
     }
@@ -268,6 +279,9 @@ impl Session {
     /// Checks the owners of everything a statement uses, and returns the guard to run before it. Skips ordinary roles
     /// and already approved statements. `types` are the parameter types.
     pub(super) async fn approve(&self, sql: &str, types: &[&str]) -> Result<Guard, Error> {
+        if self.doubts.contains(sql) {
+            Box::pin(self.parse_doubted(sql, types)).await?;
+        }
         let Some(check) = &self.owner_check else { return Ok(Guard::default()) };
         {
             let mut approvals = check.approvals.lock();
@@ -327,17 +341,19 @@ impl Session {
     }
 
     async fn parse(&self, sql: &str, types: &[&str]) -> Result<Parsed, Error> {
-        let name = unique_name();
-        let parse = format!("prepare {name}{} as {sql}; deallocate {name}", in_parentheses(types));
-        let read = format!("{}{parse}; {LOCKED_RELATIONS}", self.settings.set_local());
-        let locked = self.query_simple(&read).await?;
-        if locked.len() > 1000 {
-            return Err(refusal("it uses more than 1000 tables, too many to check their owners"));
+        let read = format!("{}{}; {LOCKED_RELATIONS}", self.settings.set_local(), parse_only(sql, types));
+        Parsed::from_rows(&self.query_simple(&read).await?)
+    }
+
+    /// Parses a statement that's in doubt. The same round trip finds its relations.
+    async fn parse_doubted(&self, sql: &str, types: &[&str]) -> Result<(), Error> {
+        let Some(check) = &self.owner_check else {
+            return self.parse_quietly(sql, types, "").await.map(drop);
+        };
+        if let Some(locked) = self.parse_quietly(sql, types, LOCKED_RELATIONS).await? {
+            check.parsed.lock().insert(sql.to_owned(), Parsed::from_rows(&locked)?);
         }
-        // look relations up by OID, because a name may refer to another relation by now
-        let asked = |row: &TextRow| asked_row("pg_class", row.cell(0).unwrap_or_default(), row.is_true(1));
-        let names = locked.iter().map(|row| name_of(row, 2)).collect();
-        Ok(Parsed { asked: locked.iter().map(asked).collect(), names, at: Instant::now() })
+        Ok(())
     }
 
     /// Ends the session as [`Session::close`] does, and returns what it has checked.
@@ -436,12 +452,22 @@ impl Session {
             OBJECTS.replace("{triggers}", TRIGGERS),
         );
         let found = self.query_simple(&sql).await?;
-        let object = |(nr, row): (usize, &String)| {
+        let mut objects = Vec::new();
+        for (nr, asked) in rows.iter().enumerate() {
             let nr = nr.to_string();
-            let object = Object::from_rows(found.iter().filter(|row| row.cell(0) == Some(&nr)))?;
-            Some((row.clone(), object))
-        };
-        Ok(rows.iter().enumerate().filter_map(object).collect())
+            let mut own = found.iter().filter(|row| row.cell(0) == Some(&nr));
+            let Some(object) = Object::from_rows(own.clone()) else { continue };
+            // The statements that read a relation will ask for it by its OID.
+            if let Some(row) = own.next()
+                && !object.relation.is_empty()
+                && !row.is_true(3)
+            {
+                objects
+                    .push((asked_row("pg_class", row.cell(2).unwrap_or_default(), false), object.clone()));
+            }
+            objects.push((asked.clone(), object));
+        }
+        Ok(objects)
     }
 
     async fn ensure_owners_trusted(

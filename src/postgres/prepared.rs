@@ -254,8 +254,14 @@ pub(super) fn unique_name() -> String {
     format!("pgwake_{:016x}", super::random_u64())
 }
 
+/// Makes the server parse a statement, which locks its relations until the transaction ends.
+pub(super) fn parse_only(sql: &str, types: &[&str]) -> String {
+    let name = unique_name();
+    format!("prepare {name}{} as {sql}; deallocate {name}", in_parentheses(types))
+}
+
 /// ` (a, b)`, or nothing for an empty list.
-pub(super) fn in_parentheses(items: &[&str]) -> String {
+fn in_parentheses(items: &[&str]) -> String {
     if items.is_empty() { String::new() } else { format!(" ({})", items.join(", ")) }
 }
 

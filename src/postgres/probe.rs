@@ -33,7 +33,7 @@ pub struct WakeUpTest {
 /// released.
 pub(super) async fn share_a_backend(one: &Session, other: &Session) -> Result<bool, Error> {
     let pid = async |session: &Session| {
-        let row = session.query_one("select pg_backend_pid()", &[]).await?;
+        let row = session.query_catalog_one("select pg_backend_pid()", &[]).await?;
         Ok::<i32, Error>(row.get(0))
     };
     let (first, second) = (pid(one).await?, pid(other).await?);
@@ -55,7 +55,7 @@ pub(super) async fn describe_difference(listen: &Session, work: &Session) -> Res
         system: i64,
     }
     let identify = async |session: &Session| {
-        let row = session.query_one(DATABASE_IDENTITY, &[]).await?;
+        let row = session.query_catalog_one(DATABASE_IDENTITY, &[]).await?;
         Ok::<_, Error>(Identity {
             database: row.field(0)?,
             is_standby: row.field(1)?,

@@ -10,13 +10,13 @@ use parking_lot::Mutex;
 use tokio::join;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row, Statement};
 
 use super::connect::{self, Started};
 use super::connection::{Connection, connection_closed};
 use super::conninfo::{Conninfo, TrustedOwners};
+use super::doubts::Doubts;
 use super::error::{Error, Fields, connect_hint, sqlstate};
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
@@ -56,7 +56,8 @@ pub struct Session {
     connection: Connection,
     lock_timeouts: AtomicU32,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
-    plans: Option<Mutex<HashMap<String, Statement>>>,
+    pub(super) plans: Option<Mutex<HashMap<String, Statement>>>,
+    pub(super) doubts: Box<Doubts>,
 }
 
 impl Session {
@@ -82,6 +83,7 @@ impl Session {
             connection,
             lock_timeouts: AtomicU32::new(0),
             plans: None,
+            doubts: Box::default(),
         };
         session.prepare(purpose, conninfo.trusted.clone()).await.map_err(|e| {
             let (address, loss) = (conninfo.address(), e.details());
@@ -102,7 +104,7 @@ impl Session {
 
     /// Appends a worker's name to application_name, for `pg_stat_activity`. The server cuts it at 63 bytes.
     pub async fn add_application_name(&self, name: &str) -> Result<(), Error> {
-        self.query(
+        self.query_catalog(
             "select set_config('application_name', current_setting('application_name') || ' ' || $1, false)",
             &[(&name, Type::TEXT)])
         .await
@@ -175,84 +177,6 @@ impl Session {
         }
     }
 
-    /// Runs one statement. It's unnamed (unless `plan_once` is in effect), so it works behind poolers. Fails if the
-    /// server refuses it, the session ends, or the deadline passes.
-    pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
-        let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let guard = self.approve(sql, &types).await?;
-        let run = async {
-            // Prepare first, because the statement must be pipelined directly after `begin`.
-            let plan = self.plan(sql, params).await?;
-            let check = guard.check();
-            let rows = match &check {
-                None if !self.is_behind_pooler() => self.send(sql, plan.as_ref(), params).await,
-                Some(check) if plan.is_some() => {
-                    let check = self.plan(check, &[]).await?;
-                    self.run_in_transaction(&guard.locks, check.as_ref(), sql, plan.as_ref(), params).await
-                }
-                _ => self.run_in_transaction(&guard.to_sql(), None, sql, plan.as_ref(), params).await,
-            };
-            let is_limit = |e: &tokio_postgres::Error| {
-                let code = e.code().map(SqlState::code);
-                [sqlstate::QUERY_CANCELED, sqlstate::LOCK_NOT_AVAILABLE].map(Some).contains(&code)
-            };
-            if let (Some(plans), Err(e)) = (&self.plans, &rows)
-                && !is_limit(e)
-            {
-                // The table may have changed.
-                plans.lock().remove(sql);
-            }
-            rows
-        };
-        timeout(DEADLINE, run).await.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e))
-    }
-
-    /// From now on, prepares each statement once and reuses its plan. Meant for sessions that repeat the same few
-    /// statements. Has no effect behind a pooler.
-    pub async fn plan_once(&mut self) -> Result<(), Error> {
-        self.keep_statements("force_generic_plan").await
-    }
-
-    /// From now on, sends the text of each statement only once, but plans it for its values each time.
-    pub(crate) async fn send_once(&mut self) -> Result<(), Error> {
-        self.keep_statements("force_custom_plan").await
-    }
-
-    async fn keep_statements(&mut self, plan_cache_mode: &str) -> Result<(), Error> {
-        if !self.is_behind_pooler() {
-            self.set(&[("plan_cache_mode", plan_cache_mode)]).await?;
-            self.plans = Some(Mutex::default());
-        }
-        Ok(())
-    }
-
-    async fn plan(
-        &self,
-        sql: &str,
-        params: &[Param<'_>],
-    ) -> Result<Option<Statement>, tokio_postgres::Error> {
-        let Some(plans) = &self.plans else { return Ok(None) };
-        let known = plans.lock().get(sql).cloned();
-        if known.is_some() {
-            return Ok(known);
-        }
-        let types: Vec<Type> = params.iter().map(|(_, of)| of.clone()).collect();
-        let plan = self.client.prepare_typed(sql, &types).await?;
-        plans.lock().insert(sql.to_owned(), plan.clone());
-        Ok(Some(plan))
-    }
-
-    pub(super) async fn send(
-        &self,
-        sql: &str,
-        plan: Option<&Statement>,
-        params: &[Param<'_>],
-    ) -> Result<Vec<Row>, tokio_postgres::Error> {
-        let Some(plan) = plan else { return self.client.query_typed(sql, params).await };
-        let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
-        self.client.query(plan, &values).await
-    }
-
     /// Calls `take` for each row of a statement, so that the result needn't fit into memory. Fails after `max_pause`
     /// without a new row.
     pub async fn each_row(
@@ -282,12 +206,6 @@ impl Session {
             self.batch("commit", max_pause).await?;
         }
         outcome
-    }
-
-    pub async fn query_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
-        let rows = self.query(sql, params).await?;
-        let no_row = || Error::Statement(ErrorDetails::new(Some("02000"), "no row came back"));
-        rows.into_iter().next().ok_or_else(no_row)
     }
 
     pub async fn batch(&self, sql: &str, deadline: Duration) -> Result<(), Error> {

@@ -51,7 +51,7 @@ pub use work::{
     ServerClock, Tally, ask_for_watchers, compare_ids, delete_worker, has_workers, mark_scratch, read_load,
     upsert_worker, write_steps,
 };
-pub(crate) use work::{NumberedOutage, write_reconnects};
+pub(crate) use work::{HeartbeatAnswer, NumberedOutage, write_heartbeat, write_reconnects};
 
 use crate::model::QueueFacts;
 use crate::postgres::Param;
@@ -104,6 +104,8 @@ struct Inner {
     may_write: bool,
     may_delete: bool,
     is_view: bool,
+    /// Whether `pgwake.workers` was there when the queue was opened.
+    had_workers_table: bool,
     /// False for a view or a foreign table.
     has_pages: bool,
     types: sql::Types,

@@ -10,7 +10,7 @@ use super::reading::only_if;
 use crate::config::Sampling;
 use crate::model::{LockedRows, Pause, Sample, WorkerRow};
 use crate::postgres::{Error, Session};
-use crate::queue::{self, CappedCounts, Claimable, Queue};
+use crate::queue::{CappedCounts, Claimable, Queue};
 
 const MAX_LOCK_CHECKS: i64 = 20;
 /// Counts that take longer may be passing dead rows. The search for the oldest job then confirms that.
@@ -79,7 +79,7 @@ pub(super) async fn ask_queue(session: &Session, queue: &Queue, questions: Queue
         match (queue.profile().library_name(), &lists) {
             (Some(library), _) => Err(Error::NotApplicable(format!("not reported by {library}"))),
             (None, Lists::Known(known)) if !known.workers.is_empty() => Ok(known.workers.clone()),
-            (None, _) => queue::workers(session, queue.name()).await,
+            (None, _) => queue.workers(session).await,
         }
     };
     // Keep `counts` and `arrived` together: done = arrived - counted, so a job added between them would

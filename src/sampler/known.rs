@@ -41,19 +41,22 @@ impl Known {
         let lock_limit = server_figures::lock_limit(setup.sampling.probe_timeout).as_millis().to_string();
         // Opening the queues may take longer than a pass allows.
         let limits = [("lock_timeout", lock_limit.as_str()), ("statement_timeout", "'15s'")];
-        let (server, read_only_default, stamp, limited) = join!(
+        // In this order: the limits hold for all, and the stamp is older than the listing.
+        let (limited, server, read_only_default, stamp, found, release_warnings) = join!(
+            biased;
+            session.set(&limits),
             server_figures::server(session),
             server_figures::read_only_default(session),
             CatalogStamp::read(session),
-            session.set(&limits)
+            Box::pin(queue::find_queues(session, profiles, before)),
+            Box::pin(queue::release_warnings(session, profiles)),
         );
         let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
         limited?;
-        let Found { queues, listing } = queue::find_queues(session, profiles, before).await?;
+        let Found { queues, listing } = found?;
         if queues.is_empty() {
             return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
         }
-        let release_warnings = queue::release_warnings(session, profiles).await;
         limit_passes(session, setup.sampling.probe_timeout).await?;
         let read_only = setup.read_only.clone().or_else(|| {
             if in_recovery {

@@ -64,7 +64,7 @@ left join lateral (
     and s.setdatabase in (0, (select oid from pg_database where datname = current_database()))
     and s.setrole in (0, (select oid from pg_roles where rolname = session_user))
   order by s.setrole <> 0 desc, s.setdatabase <> 0 desc limit 1) s on true";
-    let row = session.query_one(sql, &[]).await?;
+    let row = session.query_catalog_one(sql, &[]).await?;
     Ok(ReadOnlyDefault { role_setting: row.field(0)?, is_for_role: row.field(1)?, reset: row.field(2)? })
 }
 
@@ -72,7 +72,7 @@ left join lateral (
 pub(crate) async fn server(session: &Session) -> Result<(String, i32, bool), Error> {
     let sql = "select current_setting('server_version'), current_setting('server_version_num')::int,
                       pg_is_in_recovery()";
-    let row = session.query_one(sql, &[]).await?;
+    let row = session.query_catalog_one(sql, &[]).await?;
     let version: String = row.field(0)?;
     let short = version.split_whitespace().next().unwrap_or_default();
     Ok((clean(short), row.field(1)?, row.field(2)?))

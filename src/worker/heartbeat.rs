@@ -4,8 +4,10 @@ use std::time::Instant;
 
 use futures_util::future::join_all;
 
-use crate::postgres::Session;
-use crate::queue::{self, Queue, ServerClock};
+use super::sessions::Outcome;
+use crate::model::{TimedStep, WorkerRow};
+use crate::postgres::{Error, Session};
+use crate::queue::{self, HeartbeatAnswer, NumberedOutage, Queue, ServerClock};
 
 pub(super) struct Heartbeat {
     pub at: Instant,
@@ -35,4 +37,81 @@ impl Heartbeat {
 /// The paused types of each queue, if they can be read.
 pub(super) async fn read_paused(queues: &[Queue], session: &Session) -> Vec<Option<Vec<String>>> {
     join_all(queues.iter().map(|queue| async move { queue.paused_types(session).await.ok() })).await
+}
+
+/// One heartbeat. `rows` and `moments` have an entry for each queue.
+pub(super) struct Beat {
+    pub queues: Vec<Queue>,
+    pub rows: Vec<WorkerRow>,
+    pub moments: Vec<Option<Vec<TimedStep>>>,
+    pub reconnects: Option<Vec<NumberedOutage>>,
+    /// Whether the worker may write its rows.
+    pub reports: bool,
+}
+
+impl Beat {
+    /// Usually sends one statement for each queue. If the table of workers or that of pauses fails, the other is still used.
+    pub(super) async fn send(&self, session: &Session) -> Outcome {
+        if !self.reports {
+            let (watched, paused) =
+                tokio::join!(queue::ask_for_watchers(session), read_paused(&self.queues, session));
+            return Outcome::Reported(watched, paused);
+        }
+        let error = match self.write_all(session, true).await {
+            Ok(answers) => {
+                let watched = watched(&answers);
+                return Outcome::Reported(
+                    Ok(watched),
+                    answers.into_iter().map(|answer| answer.paused).collect(),
+                );
+            }
+            Err(error) if error.is_session_lost() => return Outcome::Reported(Err(error), Vec::new()),
+            Err(error) => error,
+        };
+        let paused = read_paused(&self.queues, session).await;
+        let have_pauses_failed = self
+            .queues
+            .iter()
+            .zip(&paused)
+            .any(|(queue, paused)| queue.pauses_table().is_some() && paused.is_none());
+        if !have_pauses_failed {
+            return Outcome::Reported(Err(error), paused);
+        }
+        let answers = self.write_all(session, false).await;
+        Outcome::Reported(answers.map(|answers| watched(&answers)), paused)
+    }
+
+    /// Pipelines the writes, because this session records no results until they finish.
+    async fn write_all(
+        &self,
+        session: &Session,
+        reads_pauses: bool,
+    ) -> Result<Vec<HeartbeatAnswer>, Error> {
+        join_all((0..self.queues.len()).map(|at| self.write(session, at, reads_pauses)))
+            .await
+            .into_iter()
+            .collect()
+    }
+
+    async fn write(
+        &self,
+        session: &Session,
+        at: usize,
+        reads_pauses: bool,
+    ) -> Result<HeartbeatAnswer, Error> {
+        let row = &self.rows[at];
+        let select_pauses = if reads_pauses { self.queues[at].select_pauses().ok() } else { None };
+        let answer = queue::write_heartbeat(session, row, select_pauses.as_deref()).await?;
+        if let Some(reconnects) = &self.reconnects {
+            queue::write_reconnects(session, row, reconnects).await?;
+        }
+        if let Some(moments) = &self.moments[at] {
+            queue::write_steps(session, &row.name, &row.queue, moments).await?;
+        }
+        Ok(answer)
+    }
+}
+
+fn watched(answers: &[HeartbeatAnswer]) -> Option<ServerClock> {
+    answers.iter().find_map(|answer| answer.watched)
 }

@@ -9,6 +9,8 @@ use crate::queue::Mark;
 const SHARE: u32 = 5;
 /// A lookback from the head counts as slow if it takes longer than this.
 const SLOW: Duration = Duration::from_millis(1);
+/// Jobs that have waited for a fallback scan can wait this much longer.
+const BEARABLE: Duration = Duration::from_millis(50);
 
 /// A lookback: a claim that also takes jobs whose lease expired, and usually starts below the mark.
 #[derive(Debug)]
@@ -66,5 +68,9 @@ impl Lookbacks {
     /// Whether the last lookback from the head was slow. If so, scans start at the mark, so that new jobs don't wait.
     pub(super) fn is_head_slow(&self) -> bool {
         self.0[3].took > SLOW
+    }
+
+    pub(super) fn is_head_bearable(&self) -> bool {
+        self.0[3].took <= BEARABLE
     }
 }

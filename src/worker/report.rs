@@ -2,17 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-use futures_util::future::try_join_all;
-
-use super::heartbeat::read_paused;
+use super::heartbeat::Beat;
 use super::listening::Listening;
 use super::run::Run;
 use super::served_queue::ServedQueue;
-use super::sessions::{Outcome, SessionId};
+use super::sessions::SessionId;
 use super::stats::{CLAIMS_WINDOW, RECOVERY_WINDOW};
 use crate::model::{VERSION, WorkerRow};
 use crate::postgres::{Backoff, Error};
-use crate::queue::{self, ServerClock};
+use crate::queue::ServerClock;
 
 /// Heartbeat interval while a dashboard shows the workers' steps.
 const WATCHED_HEARTBEAT: Duration = Duration::from_millis(500);
@@ -32,30 +30,11 @@ impl Run {
             .served
             .iter_mut()
             .map(|s| self.heartbeat.watched.and_then(|clock| s.moments.report(clock)));
-        let reports: Vec<_> = rows.into_iter().zip(moments).filter(|_| self.heartbeat.reports).collect();
-        let queues = self.queues();
+        let moments = moments.collect();
+        let beat =
+            Beat { queues: self.queues(), rows, moments, reconnects, reports: self.heartbeat.reports };
         self.sessions.slots[id.slot].recording += 1;
-        self.sessions.answers.add(id, async move {
-            let report = async {
-                // Pipeline the writes, because this session records no results until they finish.
-                try_join_all(reports.iter().map(async |(row, moments)| {
-                    queue::upsert_worker(&session, row).await?;
-                    if let Some(reconnects) = &reconnects {
-                        queue::write_reconnects(&session, row, reconnects).await?;
-                    }
-                    match moments {
-                        Some(moments) => queue::write_steps(&session, &row.name, &row.queue, moments).await,
-                        None => Ok(()),
-                    }
-                }))
-                .await?;
-                queue::ask_for_watchers(&session).await
-            };
-            let report = report.await;
-            let is_lost = report.as_ref().is_err_and(Error::is_session_lost);
-            let paused = if is_lost { Vec::new() } else { read_paused(&queues, &session).await };
-            Outcome::Reported(report, paused)
-        });
+        self.sessions.answers.add(id, async move { beat.send(&session).await });
     }
 
     fn worker_row(&self, served: &ServedQueue) -> WorkerRow {

@@ -157,6 +157,10 @@ impl ServedQueue {
         self.lookbacks.request_head(now);
         if let Some(scan) = &mut self.scan {
             scan.thorough = true;
+            if scan.reason == ScanReason::Fallback && self.lookbacks.is_head_bearable() {
+                // The claim from the head finds whatever a claim from the mark would.
+                scan.start_at_mark = false;
+            }
         }
     }
 

@@ -41,6 +41,7 @@ mod own_table;
 mod partner_tables;
 mod pauses;
 mod profile;
+mod quiet_guest;
 mod roles;
 mod secrets;
 mod time_zones;

@@ -123,3 +123,18 @@ async fn a_worker_that_stops_gives_its_job_back_once_the_table_is_free() {
     assert_eq!(worker.wait_for_exit().await.given_back, 1);
     assert_eq!(bench.text("select status from pgwake.jobs").await, "ready");
 }
+
+#[tokio::test]
+async fn heartbeats_continue_while_the_pauses_are_locked() {
+    let bench = Bench::new().await;
+    let often = config::WorkerSettings { heartbeat: Duration::from_millis(500), ..settings() };
+    let setup = Setup { profiles: vec![profile("jobs")], ..bench.setup(often) };
+    let worker = Running::start(setup, Effects::default().handler());
+    bench.until(1, "a report", "select count(*) from pgwake.workers").await;
+    let other = bench.db.connect().await;
+    other.batch_execute("begin; lock table pgwake.pauses").await.unwrap();
+    bench.run("delete from pgwake.workers").await;
+    bench.until(1, "another report", "select count(*) from pgwake.workers").await;
+    other.batch_execute("commit").await.unwrap();
+    worker.stop().await;
+}

@@ -21,7 +21,7 @@ pub(crate) struct CatalogStamp {
 
 impl CatalogStamp {
     pub(crate) async fn read(session: &Session) -> Result<Self, Error> {
-        let row = session.query_one(STAMP, &[]).await?;
+        let row = session.query_catalog_one(STAMP, &[]).await?;
         let (server_started, database) = (row.field(0)?, row.field(1)?);
         Ok(Self { server_started, database, is_standby: row.field(2)?, tables: row.field(3)? })
     }

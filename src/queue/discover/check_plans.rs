@@ -134,6 +134,7 @@ impl Queue {
 
     async fn explain(&self, session: &Session, name: &str, sql: &str) -> Result<Option<Value>, Error> {
         let Some(params) = params(name) else { return Ok(None) };
+        session.doubt(sql);
         let mut last = None;
         for id in IDS {
             let params: Vec<(&str, &str)> =

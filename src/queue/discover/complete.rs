@@ -33,14 +33,21 @@ pub(super) async fn complete(
         (None, Some(layout)) => !profile.is_plain() || !is_simple(layout),
         (None, None) => false,
     };
-    let shape = if needs_shape { Shape::find(session, &profile.relation()).await? } else { None };
-    let zone = find_zone(session, profile, shape.as_ref()).await?;
+    let mut shape = None;
+    let mut time = ServerTime::default();
+    if needs_shape {
+        (shape, time) = tokio::try_join!(
+            Shape::of_table(session, &profile.schema, &profile.table),
+            ServerTime::read(session)
+        )?;
+    }
+    let zone = find_zone(session, profile, shape.as_ref(), &time).await?;
     if let Some(library) = profile.library.as_deref_mut() {
         complete_sql(library, shape.as_ref());
         return Ok(Completed { zone, ..Completed::default() });
     }
     match shape.zip(profile.layout.as_deref().cloned()) {
-        Some((shape, layout)) => complete_layout(session, profile, &shape, layout).await,
+        Some((shape, layout)) => complete_layout(session, profile, &shape, layout, time).await,
         None => Ok(Completed::default()),
     }
 }
@@ -50,6 +57,7 @@ async fn complete_layout(
     profile: &mut Profile,
     shape: &Shape,
     mut layout: Layout,
+    time: ServerTime,
 ) -> Result<Completed, Error> {
     // A worker and a producer use the zone that the profile names, or else their own, as they always have.
     let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
@@ -69,7 +77,6 @@ async fn complete_layout(
             None => completed.is_channel_assumed = true,
         }
     }
-    let time = ServerTime::read(session).await?;
     if !watches {
         layout.zone.get_or_insert_with(|| time.zone.clone());
     }
@@ -133,6 +140,7 @@ async fn find_zone(
     session: &Session,
     profile: &mut Profile,
     shape: Option<&Shape>,
+    time: &ServerTime,
 ) -> Result<Option<ZoneWatch>, Error> {
     let Some(library) = profile.library.as_deref().filter(|library| library.has_zone()) else {
         return Ok(None);
@@ -143,8 +151,7 @@ async fn find_zone(
     match shape.zip(column) {
         Some((_, column)) if column.kind == Kind::Timestamptz => zone = None,
         Some((shape, column)) if column.kind == Kind::Timestamp => {
-            let server = ServerTime::read(session).await?.zone;
-            let found = ZoneWatch::of_library(session, profile, library, shape, column, &server).await?;
+            let found = ZoneWatch::of_library(session, profile, library, shape, column, &time.zone).await?;
             (zone, watch) = (found.zone(), Some(found));
         }
         _ => {}

@@ -161,7 +161,7 @@ async fn list_own(
          order by o.name = any ($2) desc, o.name collate \"C\" limit {MAX_QUEUES}"
     );
     let params: [Param<'_>; 2] = [(&chosen_queue(profiles), Type::TEXT), (&named, Type::TEXT_ARRAY)];
-    let rows = session.query(&sql, &params).await?;
+    let rows = session.query_catalog(&sql, &params).await?;
     let found: i64 = rows.first().map_or(Ok(0), |row| row.field(2))?;
     let queue = |row: &Row| Ok(OwnQueue { name: row.field(0)?, is_outbox: row.field(1)? });
     Ok((rows.iter().map(queue).collect::<Result<_, Error>>()?, beyond_limit(found)))
@@ -186,7 +186,7 @@ async fn list_tables(session: &Session, profiles: &[Profile]) -> Result<(Vec<Tab
         (&lacks, Type::TEXT_ARRAY),
     ];
     let (mut tables, mut unlisted) = (Vec::new(), HashMap::new());
-    for row in session.query(FIND, &params).await? {
+    for row in session.query_catalog(FIND, &params).await? {
         let at = usize::try_from(row.field::<i64>(0)? - 1).unwrap_or(usize::MAX);
         let Some(profile) = profiles.get(at) else { continue };
         let wants_one = profile.only_queue.is_some() && profile.has_table_per_queue();

@@ -71,11 +71,12 @@ left join pg_namespace n on n.nspname = $1
 left join pg_class c on c.relnamespace = n.oid and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
 
 /// Tables in the `pgwake` schema that this role may use. The audit tables need INSERT, and `scratch` needs SELECT.
+/// `workers` only has to exist.
 const EXTRAS: &str = "\
 select c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
   and (c.relname in ('releases', 'actions') and has_table_privilege(c.oid, 'insert')
-       or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))";
+       or c.relname = 'workers' or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))";
 
 struct Table {
     /// Only the name and the columns are filled in.
@@ -92,8 +93,9 @@ struct Table {
 impl Table {
     async fn find(session: &Session, profile: &mut Profile) -> Result<Self, QueueError> {
         let sql = CATALOG.replace("{columns}", COLUMNS);
-        let row =
-            session.query_one(&sql, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)]).await?;
+        let row = session
+            .query_catalog_one(&sql, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)])
+            .await?;
         let Json(columns) = row.field(7)?;
         let table = Self {
             shape: Shape {
@@ -178,7 +180,7 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
     };
     table.shape.column(&id)?;
     let params: [Param<'_>; 2] = [(&profile.relation(), Type::TEXT), (&id, Type::TEXT)];
-    let row = session.query_one("select pg_get_serial_sequence($1, $2)", &params).await.ok()?;
+    let row = session.query_catalog_one("select pg_get_serial_sequence($1, $2)", &params).await.ok()?;
     row.get(0)
 }
 
@@ -187,11 +189,12 @@ struct Extras {
     audit: bool,
     audit_actions: bool,
     scratch: Vec<String>,
+    has_workers: bool,
 }
 
 impl Extras {
     async fn find(session: &Session, relations: &[String]) -> Result<Self, Error> {
-        let rows = session.query(EXTRAS, &[]).await?;
+        let rows = session.query_catalog(EXTRAS, &[]).await?;
         let tables = rows.iter().map(|row| row.field(0)).collect::<Result<Vec<String>, _>>()?;
         let may_use = async |table: &str| {
             let name = format!("pgwake.{table}");
@@ -206,7 +209,12 @@ impl Extras {
             rows.iter().map(|row| row.field(0)).collect()
         };
         let (audit, audit_actions, scratch) = join!(may_use("releases"), may_use("actions"), scratch());
-        Ok(Self { audit, audit_actions, scratch: scratch? })
+        Ok(Self {
+            audit,
+            audit_actions,
+            scratch: scratch?,
+            has_workers: tables.iter().any(|table| table == "workers"),
+        })
     }
 }
 
@@ -252,20 +260,35 @@ impl Queue {
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
-        let (trusted, extras, mut pauses, sequence) = join!(
+        let (trusted, extras, mut pauses, sequence, met) = join!(
             session.ensure_trusted(Used::Read(&relation)),
             batch.extras.get_or_try_init(|| Extras::find(session, &batch.relations)),
             find_pauses(session, &profile),
             find_sequence(session, &profile, &table),
+            Box::pin(find_met_conditions_early(session, &profile)),
         );
         trusted?;
         let extras = extras?;
         Box::pin(batch.partners.fill_in(session, &mut profile)).await?;
+        let met = met?;
+        if let Some(library) = &mut profile.library
+            && let Some(workers) = &mut library.workers
+            && let Some(met) = &met
+        {
+            // The search for the zone needn't ask again.
+            workers.only_if.take_if(|condition| met.contains(condition));
+            if workers.only_if.is_some() {
+                library.workers = None;
+            }
+        }
         let has_zoneless_times =
             table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
         let completed = Box::pin(complete(session, &mut profile, has_zoneless_times)).await?;
         if let Some(library) = &mut profile.library {
-            let met = find_met_conditions(session, library).await?;
+            let met = match met {
+                Some(met) => met,
+                None => find_met_conditions(session, library).await?,
+            };
             library.keep_fitting(&met);
             // Their SQL has its zone only now.
             pauses = pauses.and(library.pauses.clone());
@@ -277,8 +300,10 @@ impl Queue {
                 if let Some(channels) = &library.channels_sql {
                     (profile.channel, profile.also) = find_channels(session, channels).await?;
                 }
-                for function in &library.calls {
-                    session.ensure_trusted(Used::Function(function)).await?;
+                let calls =
+                    library.calls.iter().map(|function| session.ensure_trusted(Used::Function(function)));
+                for trusted in join_all(calls).await {
+                    trusted?;
                 }
                 let missing = MissingFigures::of_library(&library);
                 (*library, missing)
@@ -312,6 +337,7 @@ impl Queue {
             may_write: table.may_write && may_change,
             may_delete: table.may_delete && may_change,
             is_view,
+            had_workers_table: extras.has_workers,
             has_pages,
             types,
             completed,
@@ -356,6 +382,19 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
     Ok(profile)
 }
 
+/// `None` unless the profile has SQL of its own, and none of its conditions waits for the zone or the partner.
+async fn find_met_conditions_early(
+    session: &Session,
+    profile: &Profile,
+) -> Result<Option<BTreeSet<String>>, Error> {
+    let Some(library) = &profile.library else { return Ok(None) };
+    // Each placeholder that's left has a NUL.
+    if library.conditions().iter().any(|sql| sql.contains('\0')) {
+        return Ok(None);
+    }
+    find_met_conditions(session, library).await.map(Some)
+}
+
 /// The profile's `only_if` conditions that are true in this database.
 async fn find_met_conditions(session: &Session, library: &Library) -> Result<BTreeSet<String>, Error> {
     let conditions = library.conditions();
@@ -374,6 +413,7 @@ const CHANNELS: usize = 1_000;
 /// Runs a profile's channel query. Returns the main channel and any additional ones.
 async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {
     let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS}");
+    session.doubt(&sql);
     let rows = match session.query(&sql, &[]).await {
         Err(e) if e.is_session_lost() => return Err(e),
         // Another version of the library may store its channels elsewhere. The queue can be shown without them.

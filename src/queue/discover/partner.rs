@@ -93,7 +93,7 @@ impl Tables {
             (&search.partner_has, Type::TEXT_ARRAY),
         ];
         let mut tables = Self::default();
-        for row in session.query(CANDIDATES, &params).await? {
+        for row in session.query_catalog(CANDIDATES, &params).await? {
             let table = Table { name: row.try_get("name")?, is_used: true };
             if row.try_get("is_partner")? {
                 tables.partners.push(table);
@@ -110,11 +110,13 @@ impl Tables {
             return Ok(());
         }
         let names: Vec<&str> = self.queues.iter().chain(&self.partners).map(|t| t.name.as_str()).collect();
-        let rows = match session.query(UNUSED, &[(&schema, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await {
-            Err(e) if e.is_session_lost() => return Err(e),
-            // A table may be locked. Then all count as used, which can only make an action refuse.
-            rows => rows.unwrap_or_default(),
-        };
+        let rows =
+            match session.query_catalog(UNUSED, &[(&schema, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await
+            {
+                Err(e) if e.is_session_lost() => return Err(e),
+                // A table may be locked. Then all count as used, which can only make an action refuse.
+                rows => rows.unwrap_or_default(),
+            };
         let unused = rows.iter().map(|row| row.try_get("name")).collect::<Result<HashSet<String>, _>>()?;
         for table in self.queues.iter_mut().chain(&mut self.partners) {
             table.is_used = !unused.contains(&table.name);

@@ -2,7 +2,7 @@
 
 use tokio_postgres::types::Type;
 
-use crate::postgres::{Session, Used};
+use crate::postgres::{Param, Session, Used};
 use crate::queue::profile::{PausesSql, Profile};
 use crate::text::quote_literal;
 
@@ -29,7 +29,8 @@ pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<
     };
     let fits = sql.only_if.as_deref().unwrap_or("true");
     let there = format!("select (has_table_privilege(to_regclass($1), 'select') and ({fits})) is true");
-    let may_read = session.query_one(&there, &[(&sql.table, Type::TEXT)]).await.ok()?;
-    let is_trusted = session.ensure_trusted(Used::Read(&sql.table)).await.is_ok();
-    (may_read.get(0) && is_trusted).then_some(sql)
+    let params: [Param<'_>; 1] = [(&sql.table, Type::TEXT)];
+    let (may_read, trusted) =
+        tokio::join!(session.query_one(&there, &params), session.ensure_trusted(Used::Read(&sql.table)));
+    (may_read.ok()?.get(0) && trusted.is_ok()).then_some(sql)
 }

@@ -124,7 +124,7 @@ enum Age {
 
 /// The tables of unsupported releases, whether or not a built-in profile still fits them.
 pub(crate) async fn unsupported_releases(session: &Session) -> Result<Vec<UnsupportedRelease>, Error> {
-    let rows = session.query(&format!("{TABLES} limit {MAX_QUEUES}"), &[]).await?;
+    let rows = session.query_catalog(&format!("{TABLES} limit {MAX_QUEUES}"), &[]).await?;
     let tables = rows.iter().filter_map(|row| JobTable::from_row(row).transpose());
     let tables: Vec<JobTable> = tables.collect::<Result<_, _>>()?;
     let profiles = if tables.is_empty() { Vec::new() } else { all_builtin() };

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use serde_json::Value;
+use tokio::join;
 
 use super::places::explain_with_places;
 use super::sql::{HeldBackSource, HistorySource, OtherStatesSource};
@@ -38,11 +40,25 @@ impl Queue {
     /// Fails if the table is locked or the server is slow, because then another try may choose differently.
     pub(crate) async fn plan_activity(&self, session: &Session) -> Result<ActivityPlan, Error> {
         let sql = &self.inner.sql.activity;
-        let (mut history, mut better_history) = (None, None);
-        for source in &sql.history {
+        let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
+        let trial = overdue.map(|sql| Trial { sql, index: "mover", needs_order: false });
+        let histories = sql.history.iter().map(|source| {
             let trial = source.trial.as_deref();
-            let trial = trial.map(|sql| Trial { sql, index: "history", needs_order: source.needs_order });
-            match self.objection(session, trial).await? {
+            self.objection(
+                session,
+                trial.map(|sql| Trial { sql, index: "history", needs_order: source.needs_order }),
+            )
+        });
+        // All at once, because each round trip may be slow.
+        let (against_histories, held_back, against_overdue, other_states) = join!(
+            join_all(histories),
+            self.plan_held_back(session),
+            self.objection(session, trial),
+            self.plan_other_states(session)
+        );
+        let (mut history, mut better_history) = (None, None);
+        for (source, objection) in sql.history.iter().zip(against_histories) {
+            match objection? {
                 Some(why) => better_history = better_history.or(Some(why)),
                 None => {
                     history = Some(source.clone());
@@ -50,17 +66,15 @@ impl Queue {
                 }
             }
         }
-        let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
-        let trial = overdue.map(|sql| Trial { sql, index: "mover", needs_order: false });
         Ok(ActivityPlan {
             history: match (history, &better_history) {
                 (None, Some(why)) => Err(why.clone()),
                 (history, _) => Ok(history),
             },
             better_history: better_history.as_ref().map(ToString::to_string),
-            held_back: self.plan_held_back(session).await?,
-            overdue: self.objection(session, trial).await?.map_or(Ok(overdue.cloned()), Err),
-            other_states: self.plan_other_states(session).await?,
+            held_back: held_back?,
+            overdue: against_overdue?.map_or(Ok(overdue.cloned()), Err),
+            other_states: other_states?,
         })
     }
 
@@ -98,6 +112,7 @@ impl Queue {
         let rows = ROWS.to_string();
         let params = [("int8", rows.as_str()), ("int8", "100")];
         let params = &params[..if sql.contains("$2") { 2 } else { 1 }];
+        session.doubt(sql);
         let plan = match explain_with_places(session, sql, params).await {
             Ok(plan) => plan,
             Err(e) if e.is_session_lost() || matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {

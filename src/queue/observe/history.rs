@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use tokio::join;
+use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::Trouble;
@@ -20,7 +20,7 @@ select (select system_identifier from pg_control_system()),
 
 /// $1 tables, $2 their id sequences. Reads only the catalog, so it never waits for a table's lock.
 const TABLES: &str = "\
-select q.relation, t.oid::int8, t.relfilenode::int8, s.relfilenode::int8
+select q.relation, t.oid::int8 as oid, t.relfilenode::int8 as file, s.relfilenode::int8 as sequence_file
 from unnest($1::text[], $2::text[]) q(relation, sequence)
 join pg_class t on t.oid = to_regclass(q.relation)
 left join pg_class s on s.oid = to_regclass(q.sequence)";
@@ -61,28 +61,57 @@ pub(crate) struct HistoryPoint {
 impl HistoryPoint {
     /// Reads the tables' part, and the server's part if `asks_server` is set.
     pub(crate) async fn read(session: &Session, queues: &[Queue], asks_server: bool) -> Self {
-        let server = async { if asks_server { Some(read_server(session).await) } else { None } };
-        let (server, tables) = join!(server, read_tables(session, queues));
-        Self { server, tables: tables.unwrap_or_default() }
+        if !asks_server {
+            return Self { server: None, tables: read_tables(session, queues).await.unwrap_or_default() };
+        }
+        let error = match read_both(session, queues).await {
+            Ok(point) => return point,
+            Err(error) if error.is_session_lost() => return Self::default(),
+            Err(error) => error,
+        };
+        // The part that fails must not hide the other.
+        match read_tables(session, queues).await {
+            Ok(tables) => Self { server: Some(Err(error)), tables },
+            Err(_) => {
+                let server = session.query_catalog_one(SERVER, &[]).await.and_then(|row| server_of(&row));
+                Self { server: Some(server), ..Self::default() }
+            }
+        }
     }
 }
 
-async fn read_server(session: &Session) -> Result<ServerPoint, Error> {
-    let row = session.query_one(SERVER, &[]).await?;
+async fn read_both(session: &Session, queues: &[Queue]) -> Result<HistoryPoint, Error> {
+    let sql = format!("select * from ({SERVER}) s left join ({TABLES}) t on true");
+    let rows = ask_about(session, &sql, queues).await?;
+    Ok(HistoryPoint { server: rows.first().map(server_of), tables: tables_of(&rows)? })
+}
+
+fn server_of(row: &Row) -> Result<ServerPoint, Error> {
     let timeline = row.field::<Option<&str>>(1)?.and_then(|hex| u32::from_str_radix(hex, 16).ok());
     let wal = timeline.zip(row.field(2)?).map(|(timeline, flushed)| WalPoint { timeline, flushed });
     Ok(ServerPoint { cluster: row.field(0)?, wal })
 }
 
 async fn read_tables(session: &Session, queues: &[Queue]) -> Result<HashMap<String, TablePoint>, Error> {
+    tables_of(&ask_about(session, TABLES, queues).await?)
+}
+
+async fn ask_about(session: &Session, sql: &str, queues: &[Queue]) -> Result<Vec<Row>, Error> {
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     let sequences: Vec<Option<&str>> = queues.iter().map(|queue| queue.inner.sequence.as_deref()).collect();
-    let rows =
-        session.query(TABLES, &[(&relations, Type::TEXT_ARRAY), (&sequences, Type::TEXT_ARRAY)]).await?;
+    session.query(sql, &[(&relations, Type::TEXT_ARRAY), (&sequences, Type::TEXT_ARRAY)]).await
+}
+
+fn tables_of(rows: &[Row]) -> Result<HashMap<String, TablePoint>, Error> {
     let mut tables = HashMap::new();
     for row in rows {
-        let table = TablePoint { oid: row.field(1)?, file: row.field(2)?, sequence_file: row.field(3)? };
-        tables.insert(row.field(0)?, table);
+        let Some(relation) = row.try_get("relation")? else { continue };
+        let table = TablePoint {
+            oid: row.try_get("oid")?,
+            file: row.try_get("file")?,
+            sequence_file: row.try_get("sequence_file")?,
+        };
+        tables.insert(relation, table);
     }
     Ok(tables)
 }

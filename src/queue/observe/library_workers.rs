@@ -40,6 +40,7 @@ impl Queue {
         if sql.is_empty() {
             return Ok(None);
         }
+        session.doubt(sql);
         let rows = session.query(sql, &[(&MAX_WORKERS, Type::INT8)]).await?;
         let mut workers = rows.iter().map(worker).collect::<Result<Vec<_>, _>>()?;
         // Of several rows with one name, the one that was seen last stays.

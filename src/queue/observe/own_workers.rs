@@ -6,6 +6,7 @@ use tokio_postgres::types::Type;
 
 use crate::model::{BudgetState, Counters, Percentiles, WorkerRow};
 use crate::postgres::{Error, Fields, Session};
+use crate::queue::Queue;
 use crate::queue::own_schema::TIMES;
 use crate::text::clean;
 
@@ -28,6 +29,16 @@ fn list_sql() -> String {
 pub async fn workers(session: &Session, queue: &str) -> Result<Vec<WorkerRow>, Error> {
     let rows = session.query(&list_sql(), &[(&queue, Type::TEXT)]).await?;
     rows.iter().map(worker).collect()
+}
+
+impl Queue {
+    /// Reads [`workers`]. A database without their table logs no error.
+    pub(crate) async fn workers(&self, session: &Session) -> Result<Vec<WorkerRow>, Error> {
+        if !self.inner.had_workers_table {
+            session.doubt(&list_sql());
+        }
+        workers(session, self.name()).await
+    }
 }
 
 fn worker(row: &Row) -> Result<WorkerRow, Error> {

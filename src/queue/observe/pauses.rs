@@ -70,6 +70,11 @@ impl Queue {
     }
 
     async fn read_pauses(&self, session: &Session) -> Result<Vec<Row>, Error> {
+        session.query(&self.select_pauses()?, &[]).await
+    }
+
+    /// Its first column is the paused name.
+    pub(crate) fn select_pauses(&self) -> Result<String, Error> {
         let pauses = self.pauses_sql()?;
         let select = |list: &str, is_kind: bool| {
             format!(
@@ -79,7 +84,7 @@ impl Queue {
         };
         let mut all = vec![select(&pauses.list, false)];
         all.extend(pauses.kinds.as_deref().map(|kinds| select(kinds, true)));
-        session.query(&format!("{} order by 1 limit 1000", all.join(" union all ")), &[]).await
+        Ok(format!("{} order by 1 limit 1000", all.join(" union all ")))
     }
 
     /// Why pgwake doesn't pause (`on`) or resume this library's jobs, although it reads its pauses.

@@ -33,6 +33,7 @@ pub struct StepReader {
 
 impl StepReader {
     pub async fn read(&mut self, session: &Session) -> Result<Vec<Moments>, Error> {
+        session.doubt(READ);
         let rows = session.query(READ, &[(&self.since, Type::TIMESTAMPTZ)]).await?;
         let mut all = Vec::new();
         for row in rows {

@@ -7,6 +7,7 @@ use tokio_postgres::types::{Json, Type};
 
 use crate::model::Counters;
 use crate::postgres::{Error, Fields, Session};
+use crate::queue::Queue;
 use crate::queue::own_schema::shorten;
 use crate::text::clean;
 
@@ -41,7 +42,11 @@ pub(crate) struct WorkerPast {
     pub claims: Vec<(DateTime<Utc>, Counters)>,
 }
 
-pub(crate) async fn read_pasts(session: &Session, queues: &[&str]) -> Result<Vec<WorkerPast>, Error> {
+pub(crate) async fn read_pasts(session: &Session, queues: &[&Queue]) -> Result<Vec<WorkerPast>, Error> {
+    if queues.iter().any(|queue| !queue.inner.had_workers_table) {
+        session.doubt(READ);
+    }
+    let queues: Vec<&str> = queues.iter().map(|queue| queue.name()).collect();
     let mut pasts = Vec::new();
     for row in session.query(READ, &[(&queues, Type::TEXT_ARRAY)]).await? {
         let json = |at| row.field::<Option<Json<Value>>>(at).map(|json| json.map(|Json(value)| value));

@@ -71,7 +71,7 @@ pub(in crate::queue) async fn sizes(
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let sql =
         "select relname::text, max(reltuples)::float8 from pg_class where relname = any ($1) group by 1";
-    let rows = session.query(sql, &[(&names, Type::TEXT_ARRAY)]).await?;
+    let rows = session.query_catalog(sql, &[(&names, Type::TEXT_ARRAY)]).await?;
     rows.iter().map(|r| Ok((r.field(0)?, r.field(1)?))).collect()
 }
 

@@ -115,10 +115,30 @@ impl Kind {
 impl Shape {
     /// Reads a table whose name is written as in SQL. `None`: there's no such table.
     pub(crate) async fn find(session: &Session, name: &str) -> Result<Option<Self>, Error> {
-        let rows = session.query(&select_outlines(BY_NAME), &[(&name, Type::TEXT)]).await?;
-        let Some(mut shape) = rows.first().map(read_json::<Self>).transpose()? else { return Ok(None) };
+        let Some(mut shape) = Self::read_outline(session, name).await? else { return Ok(None) };
         shape.add_details(session).await?;
         Ok(Some(shape))
+    }
+
+    /// Reads a table whose schema is known, in one round trip.
+    pub(crate) async fn of_table(
+        session: &Session,
+        schema: &str,
+        table: &str,
+    ) -> Result<Option<Self>, Error> {
+        let relation = qualified(schema, table);
+        let (outline, details) = tokio::try_join!(
+            Self::read_outline(session, &relation),
+            Self::read_details(session, &relation)
+        )?;
+        let Some(mut shape) = outline else { return Ok(None) };
+        shape.set_details(details);
+        Ok(Some(shape))
+    }
+
+    async fn read_outline(session: &Session, name: &str) -> Result<Option<Self>, Error> {
+        let rows = session.query_catalog(&select_outlines(BY_NAME), &[(&name, Type::TEXT)]).await?;
+        rows.first().map(read_json).transpose()
     }
 
     /// Lists tables without their details, by two regular expressions for the names of tables and columns.
@@ -129,17 +149,26 @@ impl Shape {
         limit: i64,
     ) -> Result<Vec<Self>, Error> {
         let params: [Param<'_>; 3] = [(&tables, Type::TEXT), (&columns, Type::TEXT), (&limit, Type::INT8)];
-        let rows = session.query(&select_outlines(LIKELY), &params).await?;
+        let rows = session.query_catalog(&select_outlines(LIKELY), &params).await?;
         rows.iter().map(read_json).collect()
     }
 
     /// Adds defaults, constraints, indexes and triggers. They stay unknown if the table is locked.
     pub(in crate::queue) async fn add_details(&mut self, session: &Session) -> Result<(), Error> {
-        let rows = match session.query(DETAILS, &[(&self.relation(), Type::TEXT)]).await {
+        self.set_details(Self::read_details(session, &self.relation()).await?);
+        Ok(())
+    }
+
+    async fn read_details(session: &Session, relation: &str) -> Result<Option<Self>, Error> {
+        let rows = match session.query_catalog(DETAILS, &[(&relation, Type::TEXT)]).await {
             Err(e) if e.is_session_lost() => return Err(e),
             rows => rows.unwrap_or_default(),
         };
-        let Some(details) = rows.first().map(read_json::<Self>).transpose()? else { return Ok(()) };
+        rows.first().map(read_json).transpose()
+    }
+
+    fn set_details(&mut self, details: Option<Self>) {
+        let Some(details) = details else { return };
         for more in details.columns {
             let Some(column) = self.columns.iter_mut().find(|c| c.name == more.name) else { continue };
             if column.labels.is_empty() {
@@ -148,7 +177,6 @@ impl Shape {
             (column.default, column.comment, column.common) = (more.default, more.comment, more.common);
         }
         (self.predicates, self.code) = (details.predicates, details.code);
-        Ok(())
     }
 
     pub(crate) fn relation(&self) -> String {

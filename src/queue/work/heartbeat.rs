@@ -1,9 +1,13 @@
 //! Writes `pgwake.workers`, where each worker keeps a row for its queue, and reads the server's load.
 
+use std::time::Instant;
+
+use chrono::DateTime;
 use tokio_postgres::types::Type;
 
+use super::steps::{ServerClock, select_watched};
 use crate::model::{Counters, WorkerRow};
-use crate::postgres::{Error, Fields, Param, Session, sqlstate};
+use crate::postgres::{Arg, Error, Fields, Param, Session};
 use crate::queue::own_schema::TIMES;
 
 const SWEEP: &str = "delete from pgwake.workers where seen_at < now() - interval '1 day'";
@@ -16,16 +20,26 @@ case when (workers.host, workers.pid) is distinct from (excluded.host, excluded.
      then coalesce((select backend_start from pg_stat_get_activity(pg_backend_pid())), now())
      else workers.started_at end";
 
-fn upsert_sql() -> String {
+/// Returns the time in microseconds if a dashboard is watching, the paused types, and whether the row lacks the types
+/// $10 or the backend $11.
+fn upsert_sql(select_pauses: Option<&str>) -> String {
     let others = ["host", "pid", "version", "budget", "reconnects"];
     let others = others.iter().zip(3..).map(|(name, at)| (*name, format!("${at}")));
     let counters = Counters::NAMES.iter().zip(1..).map(|(name, at)| (*name, format!("$8[{at}]")));
     let times = TIMES.iter().zip(1..).map(|(name, at)| (*name, format!("$9[{at}]")));
     let (names, values): (Vec<&str>, Vec<String>) = others.chain(counters).chain(times).unzip();
     let changes: Vec<String> = names.iter().map(|name| format!("{name} = excluded.{name}")).collect();
+    let watched = select_watched();
+    let paused = match select_pauses {
+        Some(select) => format!("to_json(array(select p.name from ({select}) p(name)))"),
+        None => "null".to_owned(),
+    };
     format!(
         "insert into pgwake.workers (name, ledger, {}) values ($1, $2, {})
-         on conflict (name, ledger) do update set seen_at = now(), started_at = {STARTED}, {}",
+         on conflict (name, ledger) do update set seen_at = now(), started_at = {STARTED}, {}
+         returning (extract(epoch from ({watched})) * 1e6)::int8, {paused},
+           (select (whole -> 'types', whole -> 'backend') <> (to_jsonb($10), coalesce(to_jsonb($11), 'null'))
+            from to_jsonb(workers) whole where whole ?& '{{types,backend}}')",
         names.join(", "),
         values.join(", "),
         changes.join(", ")
@@ -52,33 +66,72 @@ pub async fn has_workers(session: &Session) -> Result<bool, Error> {
 
 /// Inserts or updates a worker's row. The server sets `started_at` and `seen_at`.
 pub async fn upsert_worker(session: &Session, w: &WorkerRow) -> Result<(), Error> {
-    let counters = w.counters.values();
-    let times: Vec<Option<f64>> =
-        [w.recovery, w.wake_latency, w.claim].iter().flat_map(|p| [p.p50, p.p95, p.p99]).collect();
-    let budget = w.budget.word();
-    let params: [Param<'_>; 9] = [
-        (&w.name, Type::TEXT),
-        (&w.queue, Type::TEXT),
-        (&w.host, Type::TEXT),
-        (&w.pid, Type::INT4),
-        (&w.version, Type::TEXT),
-        (&budget, Type::TEXT),
-        (&w.reconnects, Type::INT8),
-        (&&counters[..], Type::INT8_ARRAY),
-        (&times, Type::FLOAT8_ARRAY),
-    ];
-    session.query(&upsert_sql(), &params).await?;
+    write_heartbeat(session, w, None).await.map(drop)
+}
+
+/// The answer to a heartbeat.
+#[derive(Debug, Default)]
+pub(crate) struct HeartbeatAnswer {
+    /// The server's clock, if a dashboard is watching.
+    pub watched: Option<ServerClock>,
+    /// `None` if the paused types weren't read.
+    pub paused: Option<Vec<String>>,
+}
+
+/// Writes a worker's row. The same statement looks for dashboards, and runs `select_pauses`.
+pub(crate) async fn write_heartbeat(
+    session: &Session,
+    w: &WorkerRow,
+    select_pauses: Option<&str>,
+) -> Result<HeartbeatAnswer, Error> {
+    let counters = number_array(w.counters.values().into_iter().map(Some));
+    let times =
+        number_array([w.recovery, w.wake_latency, w.claim].iter().flat_map(|p| [p.p50, p.p95, p.p99]));
+    let types: Vec<&str> = w.types.iter().map(String::as_str).collect();
     let backend = (!session.is_behind_pooler()).then(|| session.pid());
-    let args: [Param<'_>; 4] = [
-        (&w.name, Type::TEXT),
-        (&w.queue, Type::TEXT),
-        (&w.types, Type::TEXT_ARRAY),
-        (&backend, Type::INT4),
+    let backend_sql = number_or_null(backend);
+    let args = [
+        Arg::Text(&w.name),
+        Arg::Text(&w.queue),
+        Arg::Text(&w.host),
+        Arg::Int(w.pid.into()),
+        Arg::Text(&w.version),
+        Arg::Text(w.budget.word()),
+        Arg::Int(w.reconnects),
+        Arg::Sql("int8[]", &counters),
+        Arg::Sql("float8[]", &times),
+        Arg::Texts(&types),
+        Arg::Sql("int4", &backend_sql),
     ];
-    match session.query(IDENTITY, &args).await {
-        Err(e) if e.sqlstate() != Some(sqlstate::UNDEFINED_COLUMN) => Err(e),
-        _ => Ok(()),
+    let sent = Instant::now();
+    let rows = session.query_prepared(&upsert_sql(select_pauses), &args).await?;
+    let Some(row) = rows.first() else { return Ok(HeartbeatAnswer::default()) };
+    let answer = HeartbeatAnswer {
+        watched: row
+            .number(0)
+            .and_then(DateTime::from_timestamp_micros)
+            .map(|time| ServerClock::answered(sent, time)),
+        paused: row.cell(1).and_then(|json| serde_json::from_str(json).ok()),
+    };
+    if row.is_true(2) {
+        let params: [Param<'_>; 4] = [
+            (&w.name, Type::TEXT),
+            (&w.queue, Type::TEXT),
+            (&w.types, Type::TEXT_ARRAY),
+            (&backend, Type::INT4),
+        ];
+        session.query(IDENTITY, &params).await?;
     }
+    Ok(answer)
+}
+
+fn number_or_null<T: ToString>(number: Option<T>) -> String {
+    number.map_or("null".to_owned(), |number| number.to_string())
+}
+
+fn number_array<T: ToString>(numbers: impl Iterator<Item = Option<T>>) -> String {
+    let numbers: Vec<String> = numbers.map(number_or_null).collect();
+    format!("'{{{}}}'", numbers.join(","))
 }
 
 /// Deletes a worker's rows when it stops, but not those of another process with the same name.

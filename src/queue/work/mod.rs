@@ -19,6 +19,7 @@ mod unclaimable;
 pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue, compare_ids};
 pub use enqueue::NewJob;
 pub use finish::{Failure, Finished, Giveback};
+pub(crate) use heartbeat::{HeartbeatAnswer, write_heartbeat};
 pub use heartbeat::{Load, delete_worker, has_workers, read_load, upsert_worker};
 pub use lost_claims::LostClaim;
 pub(super) use postponed::Postponed;

@@ -40,6 +40,7 @@ pub(crate) async fn write_reconnects(
         (&reasons, Type::TEXT_ARRAY),
     ];
     let would_repeat = [sqlstate::UNDEFINED_COLUMN, sqlstate::UNTRANSLATABLE].map(Some);
+    session.doubt(WRITE);
     match session.query(WRITE, &params).await {
         Err(e) if !would_repeat.contains(&e.sqlstate()) => Err(e),
         _ => Ok(()),

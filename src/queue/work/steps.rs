@@ -13,13 +13,16 @@ use crate::queue::own_schema::WATCH;
 
 /// Returns the server's time if a dashboard is watching, otherwise null. The try-lock is a cheap test for the usual
 /// case that nobody is. It also fails while another worker runs this query, so a failure is confirmed in `pg_locks`.
-const ASK: &str = "\
-select case when pg_try_advisory_xact_lock($1) then null
+pub(super) fn select_watched() -> String {
+    format!(
+        "select case when pg_try_advisory_xact_lock({WATCH}) then null
             when exists (select from pg_locks
                          where locktype = 'advisory' and mode = 'ShareLock' and granted and objsubid = 1
-                           and classid::bigint << 32 | objid::bigint = $1
+                           and classid::bigint << 32 | objid::bigint = {WATCH}
                            and database = (select oid from pg_database where datname = current_database()))
-            then clock_timestamp() end";
+            then clock_timestamp() end"
+    )
+}
 
 const WRITE: &str = "update pgwake.workers set moments = $3, moments_at = clock_timestamp() where name = $1 and ledger = $2";
 
@@ -31,6 +34,11 @@ pub struct ServerClock {
 }
 
 impl ServerClock {
+    /// `time` has just arrived in the answer to a statement.
+    pub(super) fn answered(sent: Instant, time: DateTime<Utc>) -> Self {
+        Self { read_at: sent + sent.elapsed() / 2, time }
+    }
+
     pub fn at(&self, moment: Instant) -> DateTime<Utc> {
         let delta = |d: Duration| TimeDelta::from_std(d).unwrap_or_default();
         self.time + delta(moment.saturating_duration_since(self.read_at))
@@ -41,9 +49,8 @@ impl ServerClock {
 /// Returns the server's clock if a dashboard is watching this database's workers.
 pub async fn ask_for_watchers(session: &Session) -> Result<Option<ServerClock>, Error> {
     let sent = Instant::now();
-    let row = session.query_one(ASK, &[(&WATCH, Type::INT8)]).await?;
-    let read_at = sent + sent.elapsed() / 2;
-    Ok(row.field::<Option<DateTime<Utc>>>(0)?.map(|time| ServerClock { read_at, time }))
+    let row = session.query_catalog_one(&select_watched(), &[]).await?;
+    Ok(row.field::<Option<DateTime<Utc>>>(0)?.map(|time| ServerClock::answered(sent, time)))
 }
 
 pub async fn write_steps(
@@ -54,6 +61,7 @@ pub async fn write_steps(
 ) -> Result<(), Error> {
     let params: [Param<'_>; 3] =
         [(&worker, Type::TEXT), (&queue, Type::TEXT), (&Json(moments), Type::JSONB)];
+    session.doubt(WRITE);
     match session.query(WRITE, &params).await {
         // Schemas before V9 lack these columns, so ignore that error.
         Err(e) if e.sqlstate() != Some(sqlstate::UNDEFINED_COLUMN) => Err(e),

@@ -76,7 +76,7 @@ impl ClientWatch {
         let state = |queue: &Queue| states.get(queue.name());
         let is_own = |queue: &Queue| queue.profile().schema == OWN_SCHEMA;
         let with_pasts = queues.iter().filter(|q| state(q).map_or(is_own(q), |s| s.needs_pasts));
-        let with_pasts: Vec<&str> = with_pasts.map(Queue::name).collect();
+        let with_pasts: Vec<&Queue> = with_pasts.collect();
         let needs_limits = queues.iter().any(|q| state(q).is_none_or(|s| s.needs_limits));
         let needs_statements = queues.iter().any(|q| state(q).map_or(!is_own(q), |s| s.needs_statements));
         let sql_backends: Vec<i32> = sql_backends.keys().copied().collect();

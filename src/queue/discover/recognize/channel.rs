@@ -21,7 +21,9 @@ pub(super) struct Statements(Vec<String>);
 impl Statements {
     /// They're only a hint, so a role that may not see them gets none.
     pub(super) async fn read(session: &Session) -> Result<Self, Error> {
-        let rows = match session.query(&STATEMENTS.replace("{query}", &raw_text("query", 2048)), &[]).await
+        let rows = match session
+            .query_catalog(&STATEMENTS.replace("{query}", &raw_text("query", 2048)), &[])
+            .await
         {
             Err(e) if e.is_session_lost() => return Err(e),
             rows => rows.unwrap_or_default(),

@@ -31,7 +31,7 @@ impl ServerTime {
     pub(in crate::queue) async fn read(session: &Session) -> Result<Self, Error> {
         let sql =
             "select date_part('epoch', now()), current_setting('TimeZone'), date_part('timezone', now())";
-        let row = session.query_one(sql, &[]).await?;
+        let row = session.query_catalog_one(sql, &[]).await?;
         Ok(Self { now: row.field(0)?, zone: row.field(1)?, offset: row.field(2)? })
     }
 }

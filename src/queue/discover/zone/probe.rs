@@ -58,7 +58,7 @@ impl Probe {
     pub(super) async fn look(&self, session: &Session, zones: &[String]) -> Result<Evidence, Error> {
         let params: [Param<'_>; 1] = [(&zones, Type::TEXT_ARRAY)];
         let (present, rows, heartbeats) = join!(
-            session.query_one(PRESENT, &params),
+            session.query_catalog_one(PRESENT, &params),
             read_times(session, Some(&self.rows)),
             read_times(session, self.heartbeats.as_deref())
         );

@@ -1,0 +1,144 @@
+//! Runs one statement with parameters, behind its guard and in as few round trips as possible.
+
+use futures_util::FutureExt;
+use parking_lot::Mutex;
+use tokio::join;
+use tokio::time::timeout;
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Row, Statement};
+
+use super::error::{Error, sqlstate};
+use super::owner_check::Guard;
+use super::{DEADLINE, Param, Session};
+use crate::model::ErrorDetails;
+
+impl Session {
+    /// Runs one statement. It's unnamed (unless `plan_once` is in effect), so it works behind poolers. Fails if the
+    /// server refuses it, the session ends, or the deadline passes.
+    pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        let rows = self.approve_and_run(sql, params).await;
+        if let Err(error) = &rows {
+            self.doubts.note_failure(sql, error);
+            let is_limit =
+                matches!(error.sqlstate(), Some(sqlstate::QUERY_CANCELED | sqlstate::LOCK_NOT_AVAILABLE));
+            if !is_limit && let Some(plans) = &self.plans {
+                // The table may have changed.
+                plans.lock().remove(sql);
+            }
+        }
+        rows
+    }
+
+    pub async fn query_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
+        first_row(self.query(sql, params).await?)
+    }
+
+    /// Runs a statement at once, without the check of owners. It must name nothing outside `pg_catalog`, and no part of
+    /// its text may come from a profile or a database.
+    pub(crate) async fn query_catalog(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        let plan = self.known_plan(sql);
+        let guard = Guard::default();
+        let run = self.run_guarded(&guard, sql, plan.as_ref(), params);
+        self.within_deadline(async { join!(biased; run, self.plan(sql, params)).0 }).await
+    }
+
+    pub(crate) async fn query_catalog_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
+        first_row(self.query_catalog(sql, params).await?)
+    }
+
+    async fn approve_and_run(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
+        if self.doubts.contains(sql) {
+            self.approve(sql, &types).await?;
+        }
+        // Preparing runs nothing, so it needn't wait for the approval.
+        let (guard, plan) =
+            join!(biased; self.approve(sql, &types), self.within_deadline(self.plan(sql, params)));
+        self.within_deadline(self.run_guarded(&guard?, sql, plan?.as_ref(), params)).await
+    }
+
+    async fn run_guarded(
+        &self,
+        guard: &Guard,
+        sql: &str,
+        plan: Option<&Statement>,
+        params: &[Param<'_>],
+    ) -> Result<Vec<Row>, tokio_postgres::Error> {
+        let Some(check) = guard.check() else {
+            if self.is_behind_pooler() {
+                return self.run_in_transaction("", None, sql, plan, params).await;
+            }
+            return self.send(sql, plan, params).await;
+        };
+        if let Some(check) = self.known_plan(&check) {
+            return self.run_in_transaction(&guard.locks, Some(&check), sql, plan, params).await;
+        }
+        // The guard goes as text now, and is prepared for the next time.
+        let as_text = guard.to_sql();
+        join!(biased; self.run_in_transaction(&as_text, None, sql, plan, params), self.plan(&check, &[])).0
+    }
+
+    fn within_deadline<T>(
+        &self,
+        run: impl Future<Output = Result<T, tokio_postgres::Error>>,
+    ) -> impl Future<Output = Result<T, Error>> {
+        timeout(DEADLINE, run)
+            .map(|done| done.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e)))
+    }
+
+    /// From now on, prepares each statement once and reuses its plan. Meant for sessions that repeat the same few
+    /// statements. Has no effect behind a pooler.
+    pub async fn plan_once(&mut self) -> Result<(), Error> {
+        self.keep_statements("force_generic_plan").await
+    }
+
+    /// From now on, sends the text of each statement only once, but plans it for its values each time.
+    pub(crate) async fn send_once(&mut self) -> Result<(), Error> {
+        self.keep_statements("force_custom_plan").await
+    }
+
+    async fn keep_statements(&mut self, plan_cache_mode: &str) -> Result<(), Error> {
+        if !self.is_behind_pooler() {
+            // The first poll sends it. Only a lost session makes it fail, and the next statement reports that.
+            self.set(&[("plan_cache_mode", plan_cache_mode)]).now_or_never().transpose()?;
+            self.plans = Some(Mutex::default());
+        }
+        Ok(())
+    }
+
+    fn known_plan(&self, sql: &str) -> Option<Statement> {
+        self.plans.as_ref()?.lock().get(sql).cloned()
+    }
+
+    async fn plan(
+        &self,
+        sql: &str,
+        params: &[Param<'_>],
+    ) -> Result<Option<Statement>, tokio_postgres::Error> {
+        let Some(plans) = &self.plans else { return Ok(None) };
+        let known = self.known_plan(sql);
+        if known.is_some() {
+            return Ok(known);
+        }
+        let types: Vec<Type> = params.iter().map(|(_, of)| of.clone()).collect();
+        let plan = self.client.prepare_typed(sql, &types).await?;
+        plans.lock().insert(sql.to_owned(), plan.clone());
+        Ok(Some(plan))
+    }
+
+    pub(super) async fn send(
+        &self,
+        sql: &str,
+        plan: Option<&Statement>,
+        params: &[Param<'_>],
+    ) -> Result<Vec<Row>, tokio_postgres::Error> {
+        let Some(plan) = plan else { return self.client.query_typed(sql, params).await };
+        let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
+        self.client.query(plan, &values).await
+    }
+}
+
+fn first_row(rows: Vec<Row>) -> Result<Row, Error> {
+    let no_row = || Error::Statement(ErrorDetails::new(Some("02000"), "no row came back"));
+    rows.into_iter().next().ok_or_else(no_row)
+}
