@@ -123,6 +123,9 @@ pub fn channels(queues: &[Queue]) -> Vec<String> {
 }
 
 impl Queue {
+    /// How many of [`Queue::statements`] a fast pass may run.
+    pub(crate) const STATEMENTS_IN_PASS: u32 = sql::Statements::IN_PASS;
+
     fn of(inner: Inner) -> Self {
         Self { inner: Arc::new(inner), read_from: ReadFrom::default(), places: Arc::default() }
     }

@@ -30,7 +30,9 @@ use crate::queue::profile::Profile;
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
-const MAX_STATEMENTS: u32 = 12;
+const MAX_STATEMENTS: u32 = Queue::STATEMENTS_IN_PASS + OTHER_STATEMENTS;
+/// Room for the statements beside a queue's own, such as those for its workers and pauses.
+const OTHER_STATEMENTS: u32 = 7;
 /// Time that a pass may take in addition to the time limits of its statements.
 const EXTRA_TIME: Duration = Duration::from_secs(2);
 /// Passes between checks of whether the server is read-only. The check costs more than reading a figure.

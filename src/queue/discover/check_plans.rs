@@ -6,6 +6,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::observe::explain_with_places;
 use crate::queue::plans::{Affordable, flaw, relations, scans, sizes};
+use crate::queue::sql::{ANY_ID, Example, Shown, Usage};
 use crate::text::clean_block;
 
 /// Sample ids. Any type of id column accepts one of them.
@@ -25,56 +26,6 @@ pub struct CheckedStatement {
     /// Its plan, as EXPLAIN gives it in JSON. Null if it wasn't explained.
     pub(crate) plan: Value,
 }
-
-/// Type and value of each parameter, `{id}` for an id. `None`: the statement isn't explained.
-fn params(name: &str) -> Option<&'static [(&'static str, &'static str)]> {
-    const ONE: [(&str, &str); 1] = [("text", "{id}")];
-    const TEXT: (&str, &str) = ("text", "'x'");
-    const NULL: (&str, &str) = ("text", "null");
-    const HEAD: (&str, &str) = ("float8", "'-infinity'");
-    Some(match name {
-        "counts" => &[("int8", "10001"), HEAD, HEAD],
-        "oldest_ready" => &[HEAD],
-        "next_scheduled" => &[],
-        "leases" => &[("int8", "1000"), HEAD],
-        "locked_rows" => &[("int8", "20"), HEAD],
-        "inconsistent" => &[("int8", "101")],
-        "running_by_type" | "ready_by_type" | "scheduled_by_type" | "failed_by_type" | "done_by_type"
-        | "cancelled_by_type" | "blocked_by_type" => &[("int8", "10000"), ("int8", "500")],
-        "causes" => &[("int8", "10000")],
-        "jobs" | "search_payloads" => {
-            &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")]
-        }
-        "job" | "job_with_payload" | "find_to_change" => &ONE,
-        "release" | "retry" | "give_up" | "run_now" | "retry_cancelled" | "give_up_blocked" => &[
-            ("text[]", "array['(0,1)']"),
-            ("text[]", "array['1 1']"),
-            ("bool", "false"),
-            ("bool", "false"),
-            TEXT,
-            TEXT,
-            TEXT,
-            TEXT,
-        ],
-        "match_release"
-        | "match_retry"
-        | "match_give_up"
-        | "match_run_now"
-        | "match_retry_cancelled"
-        | "match_give_up_blocked" => &[
-            ("int8", "100000"),
-            NULL,
-            ("text[]", "null"),
-            NULL,
-            ("float8", "null"),
-            NULL,
-            ("bool", "false"),
-        ],
-        _ => return None,
-    })
-}
-
-const PASS: &[&str] = &["counts", "oldest_ready", "next_scheduled", "leases", "locked_rows"];
 
 impl CheckedStatement {
     /// A line for each node of the plan.
@@ -96,17 +47,17 @@ impl Queue {
     /// Fails only if the session is lost. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
         let mut out = Vec::new();
-        for (name, sql) in self.statements() {
+        for Shown { name, sql, usage } in self.inner.sql.shown() {
             let mut checked = CheckedStatement {
                 sql: clean_block(sql),
-                pass: PASS.contains(&name.as_str()),
+                pass: matches!(usage, Usage::EveryPass(_)),
                 flaw: None,
                 trouble: None,
                 scans_table: false,
                 plan: Value::Null,
                 name,
             };
-            match self.explain(session, &checked.name, sql).await {
+            match self.explain(session, usage, sql).await {
                 Ok(Some(plan)) => {
                     let plan = &plan[0]["Plan"];
                     let most = Affordable::every_second(&self.inner.library);
@@ -132,13 +83,13 @@ impl Queue {
             .map(String::as_str)
     }
 
-    async fn explain(&self, session: &Session, name: &str, sql: &str) -> Result<Option<Value>, Error> {
-        let Some(params) = params(name) else { return Ok(None) };
+    async fn explain(&self, session: &Session, usage: Usage, sql: &str) -> Result<Option<Value>, Error> {
+        let (Usage::EveryPass(params) | Usage::Sometimes(params)) = usage else { return Ok(None) };
         session.doubt(sql);
         let mut last = None;
         for id in IDS {
-            let params: Vec<(&str, &str)> =
-                params.iter().map(|(of, value)| (*of, if *value == "{id}" { id } else { value })).collect();
+            let params: Vec<Example> =
+                params.iter().map(|&param| if param == ANY_ID { ("text", id) } else { param }).collect();
             match explain_with_places(session, sql, &params).await {
                 Ok(plan) => return Ok(Some(plan)),
                 // The id column has a different type, so try the next sample.

@@ -5,15 +5,14 @@
 mod due_rows;
 mod expressions;
 mod plain;
+mod statements;
 mod template;
 
-use super::observe::ActivityStatements;
-
-use super::profile::{ActionCase, Clock, LayoutSql, Library, Profile, Shape};
-use crate::model::JobState;
+use super::profile::{Clock, LayoutSql, Library, Profile, Shape};
 use crate::text::quote_literal;
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
+pub(super) use statements::{ANY_ID, Example, Shown, Statements, Usage};
 pub(super) use template::fill;
 
 /// Facts from the catalog that decide how statements are written.
@@ -33,60 +32,6 @@ pub(super) struct Types {
     pub is_sql_ascii: bool,
     pub audit: bool,
     pub audit_actions: bool,
-}
-
-/// Defines [`Statements`]: first those that `pgwake profile check` shows, then internal ones.
-macro_rules! statements {
-    ($($shown:ident)*; $($internal:ident)*) => {
-        /// A queue's statements. An empty string means unavailable. The builder methods document the parameters.
-        #[derive(Clone, Debug, Default)]
-        pub(super) struct Statements {
-            $(pub $shown: String,)*
-            $(pub $internal: String,)*
-            /// Changes jobs. In the order of [`ActionCase::ALL`].
-            pub change: [String; ActionCase::ALL.len()],
-            /// Finds out which rules of an action match. In the order of [`ActionCase::ALL`].
-            pub foresee: [String; ActionCase::ALL.len()],
-            /// Finds the jobs for an action. In the order of [`ActionCase::ALL`].
-            pub matching: [String; ActionCase::ALL.len()],
-            /// In the order of [`JobState::ALL`].
-            pub by_type: [String; JobState::ALL.len()],
-            pub activity: ActivityStatements,
-        }
-
-        impl Statements {
-            pub(super) fn internal(&self) -> Vec<(String, &str)> {
-                let all = [$((stringify!($internal).to_owned(), self.$internal.as_str())),*];
-                all.into_iter().filter(|(_, sql)| !sql.is_empty()).chain(self.activity.named()).collect()
-            }
-
-            pub(super) fn named(&self) -> Vec<(String, &str)> {
-                let mut all = vec![$((stringify!($shown).to_owned(), self.$shown.as_str())),*];
-                for case in ActionCase::ALL {
-                    let name = case.key().to_owned();
-                    all.push((format!("match_{name}"), &self.matching[case as usize]));
-                    all.push((name, &self.change[case as usize]));
-                }
-                all.extend(JobState::ALL.map(|state| {
-                    (format!("{}_by_type", state.word()), self.by_type[state as usize].as_str())
-                }));
-                all.retain(|(_, sql)| !sql.is_empty());
-                all
-            }
-        }
-    };
-}
-
-statements! {
-    claim claim_types undo_claim payload earliest earliest_types
-    done done_at_once failed defer give_back renew still still_alive remove remove_at_once
-    prune prune_after find_to_change
-    counts oldest_ready next_scheduled leases locked_rows inconsistent
-    enqueue enqueue_quiet causes
-    jobs search_payloads job job_with_payload;
-    claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
-    earliest_waiting earliest_waiting_types claimable mark_scratch tally first_of_type job_lockers ahead
-    match_given_up job_log later_types
 }
 
 /// Describes a plain table in SQL.
