@@ -1,4 +1,5 @@
-//! Modules import only from layers below their own, and files of a module don't import each other in circles.
+//! Modules import only from layers below their own, and files of a module don't import each other in circles. The folders of
+//! `queue` use only those that they may.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -24,6 +25,34 @@ const PURE: &[(&str, &[&str])] = &[
     ("export", &["tokio_postgres"]),
 ];
 
+/// The parts of `queue` that any code may use.
+const SHARED: &[&str] = &["profile", "sql", "plans", "mark", "own_schema"];
+
+/// Calls in these modules that mean the method of another type than `Queue`.
+const NAMESAKES: &[(&str, &str)] = &[
+    ("queue", "query"),
+    ("queue::act::sql", "wake"),
+    ("queue::discover::recognize::questions", "change"),
+    ("sampler::survey::page_map", "tally"),
+    ("sampler::survey::results", "next_due"),
+    ("worker", "set_paused"),
+];
+
+/// The other folders of `queue` that a module may use. `recognize` counts as a folder of its own.
+const ROOMS: &[(&str, &[&str])] = &[
+    ("queue::profile", &[]),
+    ("queue::plans", &[]),
+    // It stores the statements on activity.
+    ("queue::sql", &["observe"]),
+    ("queue::observe", &[]),
+    ("queue::discover", &["observe", "recognize"]),
+    ("queue::act", &["observe"]),
+    ("queue::work", &[]),
+    ("queue::schema", &[]),
+    ("sampler", &["observe", "discover", "recognize"]),
+    ("worker", &["work", "observe", "discover"]),
+];
+
 /// The source of each module by its path, such as `tui::state::dialog`, without comments, strings and tests.
 type Sources = BTreeMap<String, String>;
 
@@ -43,9 +72,36 @@ fn read(folder: &Path, path: &str, all: &mut Sources) {
 
 fn code(source: &str) -> String {
     let source = source.split("#[cfg(test)]\nmod tests").next().unwrap();
-    let lines = source.lines().map(|line| line.split("//").next().unwrap());
-    // After splitting at quotes, every second piece is a string literal.
-    lines.collect::<Vec<_>>().join("\n").split('"').step_by(2).collect::<Vec<_>>().join("\"\"")
+    let mut code = String::new();
+    let mut rest = source;
+    while let Some(at) = rest.find(['"', '/']) {
+        code.push_str(&rest[..at]);
+        rest = &rest[at..];
+        let skipped = if rest.starts_with("//") {
+            rest.find('\n').unwrap_or(rest.len())
+        } else if rest.starts_with('/') || code.ends_with('\'') {
+            1
+        } else if code.ends_with("r#") {
+            rest[1..].find("\"#").unwrap() + 3
+        } else {
+            string_length(rest, code.ends_with('r'))
+        };
+        code.push(' ');
+        rest = &rest[skipped..];
+    }
+    code + rest
+}
+
+/// The length of the string literal at the start of `text`, with its quotes.
+fn string_length(text: &str, is_raw: bool) -> usize {
+    let mut at = 1;
+    loop {
+        match text.as_bytes()[at] {
+            b'"' => return at + 1,
+            b'\\' if !is_raw => at += 2,
+            _ => at += 1,
+        }
+    }
 }
 
 /// All paths that begin with `crate`, `super` or `self`. Grouped imports are expanded to one path each.
@@ -151,6 +207,151 @@ fn circles(imports: &BTreeMap<&str, BTreeSet<String>>) -> Vec<String> {
         false
     };
     imports.keys().filter(|m| reaches_itself(m)).map(|m| (*m).to_owned()).collect()
+}
+
+fn is_within(module: &str, outer: &str) -> bool {
+    module == outer || module.starts_with(&format!("{outer}::"))
+}
+
+fn room_of(module: &str) -> Option<&str> {
+    if is_within(module, "queue::discover::recognize") {
+        return Some("recognize");
+    }
+    module.strip_prefix("queue::").map(top)
+}
+
+fn first_word(text: &str) -> &str {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap()
+}
+
+/// The name that a line declares, unless it's private.
+fn declared(line: &str) -> Option<&str> {
+    let line = line.strip_prefix("pub")?;
+    let kinds = [" fn ", " struct ", " enum ", " const ", " type ", " trait ", " static "];
+    kinds.iter().find_map(|kind| Some(first_word(line.split_once(kind)?.1)))
+}
+
+/// A way to reach code in a folder of `queue` without naming the folder.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Door {
+    /// An item, which `queue` may export again.
+    Item(String),
+    /// A method of `Queue` that can talk to the server.
+    Method(String),
+    /// A field of `Statements`.
+    Statement(String),
+}
+
+fn statements_run(code: &str) -> impl Iterator<Item = Door> {
+    let uses = code.match_indices("sql.").map(|(at, found)| &code[at + found.len()..]);
+    let fields = uses.filter(|rest| !rest[first_word(rest).len()..].starts_with('('));
+    fields.map(|rest| Door::Statement(first_word(rest).to_owned()))
+}
+
+/// The folders behind each door.
+fn doors(all: &Sources) -> BTreeMap<Door, BTreeSet<&str>> {
+    let mut doors: BTreeMap<Door, BTreeSet<&str>> = BTreeMap::new();
+    for (module, code) in all {
+        let Some(room) = room_of(module) else { continue };
+        let mut is_in_queue = false;
+        let mut is_in_statements = false;
+        for line in code.lines() {
+            let inner = line.trim_start();
+            is_in_queue = line == "impl Queue {" || is_in_queue && line != "}";
+            is_in_statements = inner == "Statements {" || is_in_statements && !inner.starts_with("..");
+            let door = match declared(inner) {
+                Some(name) if line == inner && !line.starts_with("pub(super)") => {
+                    Door::Item(name.to_owned())
+                }
+                Some(name) if is_in_queue && line.contains("async fn") => Door::Method(name.to_owned()),
+                _ if is_in_statements && line.contains(": ") => {
+                    Door::Statement(first_word(inner).to_owned())
+                }
+                _ => continue,
+            };
+            doors.entry(door).or_default().insert(room);
+        }
+    }
+    doors
+}
+
+/// Methods are known by their name alone, so a method of another type must be listed in [`NAMESAKES`].
+fn doors_used(module: &str, code: &str, all: &Sources) -> Vec<Door> {
+    let mut used: Vec<Door> = statements_run(code).collect();
+    for path in paths(code) {
+        if target(module, &path, all).is_some_and(|to| top(&to) == "queue") {
+            used.extend(path.split("::").map(|name| Door::Item(name.to_owned())));
+        }
+    }
+    for rest in code.replace("_queue::", "").split("queue::").skip(1) {
+        used.push(Door::Item(first_word(rest).to_owned()));
+    }
+    for rest in code.split("Queue::").skip(1).chain(code.split("Self::").skip(1)) {
+        used.push(Door::Method(first_word(rest).to_owned()));
+    }
+    for rest in code.split('.').skip(1) {
+        let (name, after) = rest.split_at(first_word(rest).len());
+        if NAMESAKES.iter().any(|(outer, method)| is_within(module, outer) && *method == name) {
+            continue;
+        }
+        // Without arguments, it has no session.
+        if after.starts_with('(') && !after.starts_with("()") {
+            used.push(Door::Method(name.to_owned()));
+        }
+    }
+    used
+}
+
+/// Uses of the folders of `queue` that [`ROOMS`] doesn't allow.
+fn trespasses(all: &Sources) -> BTreeSet<String> {
+    let doors = doors(all);
+    let mut wrong = BTreeSet::new();
+    for (module, imported) in imports(all) {
+        let Some((outer, allowed)) = ROOMS.iter().find(|(outer, _)| is_within(module, outer)) else {
+            continue;
+        };
+        let may_use =
+            |room: &str| SHARED.contains(&room) || allowed.contains(&room) || room_of(outer) == Some(room);
+        for room in imported.iter().filter_map(|to| room_of(to)) {
+            if !may_use(room) {
+                wrong.insert(format!("{module} imports {room}"));
+            }
+        }
+        for door in doors_used(module, &all[module], all) {
+            let Some(rooms) = doors.get(&door) else { continue };
+            if !rooms.iter().any(|room| may_use(room)) {
+                let (Door::Item(name) | Door::Method(name) | Door::Statement(name)) = door;
+                wrong.insert(format!("{module} uses {name} of {}", rooms.first().unwrap()));
+            }
+        }
+    }
+    wrong
+}
+
+#[test]
+fn observing_cant_write_and_the_worker_doesnt_recognize() {
+    let wrong = trespasses(&sources());
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn every_way_into_a_forbidden_folder_is_found() {
+    let cases = [
+        ("queue::observe::a", "use crate::queue::work::*;", "imports work"),
+        ("queue::observe::b", "use crate::queue::{Queue, migrate};", "uses migrate of schema"),
+        ("queue::observe::c", "self.set_paused(s, t, by).await", "uses set_paused of act"),
+        ("queue::observe::d", "s.query(&self.inner.sql.claim, &[])", "uses claim of work"),
+        ("queue::observe::e", "s.query(&sql.change[0], &[])", "uses change of act"),
+        ("sampler::a", "queue::drop_database(s)", "uses drop_database of faults"),
+        ("sampler::b", "Queue::prune(q, s)", "uses prune of work"),
+        ("worker::a", "use crate::queue::Draft;", "uses Draft of recognize"),
+    ];
+    let mut all = sources();
+    all.extend(cases.map(|(module, code, _)| (module.to_owned(), code.to_owned())));
+    let wrong = trespasses(&all);
+    for (module, _, expected) in cases {
+        assert!(wrong.contains(&format!("{module} {expected}")), "{module}: {wrong:#?}");
+    }
 }
 
 #[test]
