@@ -2,7 +2,8 @@
 
 use clap::Args;
 
-use super::{Connect, Outcome, print, settings};
+use super::options::settings;
+use super::{Connect, Outcome, print};
 use crate::config::Settings;
 use crate::text::without_secrets;
 

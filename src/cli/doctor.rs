@@ -2,7 +2,8 @@
 
 use clap::Args;
 
-use super::{Connect, Failure, Outcome, choose_profiles, print, resolve_conninfo, settings};
+use super::{Connect, Failure, Options, Outcome, print};
+
 use crate::doctor::{describe_connection, run_checks};
 use crate::export::doctor;
 use crate::model::{Check, Standing};
@@ -38,9 +39,10 @@ fn connection_failure(conninfo: &Conninfo, error: &Error) -> Check {
 }
 
 pub(super) async fn run(connect: &Connect, args: DoctorArgs) -> Outcome {
-    let profiles = choose_profiles(connect, args.conninfo.as_deref())?;
-    let conninfo = resolve_conninfo(connect, args.conninfo, args.listen)?;
-    let worker = settings::load(connect)?.settings.worker;
+    let options = Options { listen: args.listen, ..Options::load(connect, args.conninfo)? };
+    let profiles = options.profiles()?;
+    let conninfo = options.conninfo()?;
+    let worker = options.settings().worker;
     let address = conninfo.address();
     let (connection, found) = match run_checks(&conninfo, profiles, &worker).await {
         Ok(found) => (Check::pass("connection", format!("to {address}")), found),

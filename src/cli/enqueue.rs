@@ -6,9 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Stdin};
 
-use super::{
-    Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, resolve_writable_conninfo,
-};
+use super::{Connect, Failure, Options, Outcome, open_queues, print, print_err};
 use crate::postgres::{Error, Purpose, Session, sqlstate};
 use crate::queue::{self, NewJob, Queue};
 use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16, parse_long_time};
@@ -39,8 +37,9 @@ const BATCH_BYTES: usize = 1 << 20;
 const MAX_PAYLOAD_MIB: u64 = 128;
 
 pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
-    let conninfo = resolve_writable_conninfo(connect, None)?;
-    let profiles = choose_profiles(connect, None)?;
+    let options = Options::load_writable(connect, None)?;
+    let conninfo = options.conninfo()?;
+    let profiles = options.profiles()?;
     let from_stdin = args.payload == "-";
     if from_stdin && args.idempotency_key.is_some() {
         return Err(Failure::usage(

@@ -1,8 +1,7 @@
 //! Falls back on guessed tables if a database has no known queue, and says what to try if there are none.
 
-use std::io::IsTerminal;
-
-use super::{Connect, Failure, print_err, print_warnings, settings};
+use super::options::{hints, settings};
+use super::{Connect, Failure, print_err, print_warnings};
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
@@ -60,7 +59,7 @@ fn left_out(found: &Candidates) -> Vec<String> {
 /// Names the other tables that look like queues, beside the `open` ones that `status` has printed, and the
 /// `skipped` ones that it has warned about.
 pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Queue], skipped: &[Profile]) {
-    let options = settings::same_database(connect, &setup.conninfo, &setup.conninfo.dbname);
+    let options = hints::same_database(connect, &setup.conninfo, &setup.conninfo.dbname);
     if let Some(guessed) = open.iter().find(|queue| queue.profile().is_guessed()) {
         let table = quote_shell(&guessed.profile().typed_table());
         print_err(format_args!(
@@ -102,7 +101,7 @@ async fn describe_nothing(
         // This asks whether to trust the owner.
         return Failure::failed(error);
     }
-    let here = settings::same_database(connect, conninfo, &conninfo.dbname);
+    let here = hints::same_database(connect, conninfo, &conninfo.dbname);
     let (sure, close): (Vec<Draft>, Vec<Draft>) =
         drafts.into_iter().partition(|draft| draft.doubt().is_none());
     let list = |names: Vec<String>| {
@@ -125,7 +124,7 @@ async fn describe_nothing(
         }
         let others = other_databases(session).await.unwrap_or_default();
         if let Some(first) = others.first() {
-            let there = settings::same_database(connect, conninfo, first);
+            let there = hints::same_database(connect, conninfo, first);
             notes.push(format!(
                 "other databases here: {}",
                 list(others.iter().map(|name| clean(name)).collect())
@@ -145,7 +144,9 @@ async fn describe_nothing(
 async fn describe_wrong_name(connect: &Connect, session: &Session, found: &Candidates) -> Option<Failure> {
     const NAMED: usize = 20;
     let wanted = connect.queue.as_deref()?;
-    let known = queue::open_all(session, &super::known_profiles(connect).ok()?).await.ok()?;
+    let known = queue::open_all(session, &super::known_profiles(&settings::load(connect).ok()?).ok()?)
+        .await
+        .ok()?;
     let guessed = found.sure().map(Draft::name).filter(|_| known.is_empty());
     let names: Vec<&str> = known.iter().map(Queue::name).chain(guessed).collect();
     if names.is_empty() || names.contains(&wanted) {
@@ -165,19 +166,4 @@ async fn other_databases(session: &Session) -> Result<Vec<String>, Error> {
                  and has_database_privilege(oid, 'connect')
                order by datname = 'postgres', datname limit 1000";
     session.query(sql, &[]).await?.iter().map(|row| row.field(0)).collect()
-}
-
-impl Failure {
-    /// The reason and its notes on one line.
-    pub(super) fn in_one_line(&self) -> String {
-        [std::slice::from_ref(&self.line), &self.notes].concat().join("; ")
-    }
-
-    /// For a person, each note has its own line.
-    pub(super) fn for_standard_error(&self) -> String {
-        if !std::io::stderr().is_terminal() {
-            return self.in_one_line();
-        }
-        [std::slice::from_ref(&self.line), &self.notes].concat().join("\n  ").replace('`', "")
-    }
 }

@@ -4,7 +4,8 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use super::logging::Writer;
-use super::{Connect, Failure, settings};
+use super::options::settings;
+use super::{Connect, Failure};
 use crate::config::{HandlerKind, Handling, WorkerSettings};
 use crate::model::FoundHandler;
 use crate::queue;

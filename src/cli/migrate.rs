@@ -6,9 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::sleep;
 
-use super::{
-    Connect, Failure, Outcome, choose_profiles, open_queues, print, print_err, resolve_writable_conninfo,
-};
+use super::{Connect, Failure, Options, Outcome, open_queues, print, print_err};
 use crate::doctor;
 use crate::model::Standing;
 use crate::postgres::{Conninfo, Error, Purpose, Session, sqlstate};
@@ -47,7 +45,8 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
         };
         return print(&(queue::migration_script() + &new.iter().map(create).collect::<String>()));
     }
-    let conninfo = resolve_writable_conninfo(connect, args.conninfo.clone())?;
+    let options = Options::load_writable(connect, args.conninfo.clone())?;
+    let conninfo = options.conninfo()?;
     let session = Session::connect(&conninfo, Purpose::Command).await?;
     let address = conninfo.address();
     let outcome = tokio::select! {
@@ -72,7 +71,7 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
     }
     report_rights(&session).await;
     if args.scratch {
-        let mut chosen = choose_profiles(connect, args.conninfo.as_deref())?;
+        let mut chosen = options.profiles()?;
         if connect.queue.is_none() && chosen.iter().all(|p| p.optional) {
             chosen = ["jobs", "outbox"]
                 .into_iter()

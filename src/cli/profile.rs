@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
+use super::options::{hints, settings};
 use super::{
-    Connect, Failure, Outcome, choose_profiles, first_contact, known_profiles, open_queues, print,
-    print_err, resolve_conninfo, settings,
+    Connect, Failure, Options, Outcome, first_contact, known_profiles, open_queues, print, print_err,
 };
 use crate::model::JobAction;
 use crate::postgres::{Purpose, Session};
@@ -52,7 +52,9 @@ pub(super) async fn run(connect: &Connect, args: ProfileArgs) -> Outcome {
     match args.what {
         ProfileVerb::Check => check(connect, args).await,
         _ if args.json => Err(Failure::usage("profile: --json works only with check")),
-        ProfileVerb::List if args.of.is_empty() => print(&list(&known_profiles(connect)?)),
+        ProfileVerb::List if args.of.is_empty() => {
+            print(&list(&known_profiles(&settings::load(connect)?)?))
+        }
         ProfileVerb::List => Err(Failure::usage("profile list: takes no name")),
         ProfileVerb::Show => show(connect, &only_name("show: give one name")?),
         ProfileVerb::Suggest if args.of.is_empty() => list_candidates(connect).await,
@@ -87,7 +89,7 @@ fn list(known: &[Profile]) -> String {
 }
 
 fn show(connect: &Connect, name: &str) -> Outcome {
-    for path in super::settings::profile_files(connect)? {
+    for path in settings::profile_files(&settings::load(connect)?) {
         if Profile::find(&path.display().to_string()).is_ok_and(|p| p.name == name) {
             let text = crate::config::read_text(&path)
                 .map_err(|e| Failure::failed(format!("{}: {e}", path.display())))?;
@@ -107,9 +109,10 @@ fn show(connect: &Connect, name: &str) -> Outcome {
 async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     let mut connect = connect.clone();
     connect.profile.extend(args.of);
-    let conninfo = resolve_conninfo(&connect, None, None)?;
+    let options = Options::load(&connect, None)?;
+    let conninfo = options.conninfo()?;
     let session = Session::connect(&conninfo, Purpose::Stats).await?;
-    let profiles = choose_profiles(&connect, None)?;
+    let profiles = options.profiles()?;
     report_mistakes(&session, &profiles, args.json).await?;
     let queues = open_queues(&conninfo, &session, &profiles).await?;
     let (mut is_refused, mut values) = (false, Vec::new());
@@ -265,11 +268,12 @@ fn statement_texts(statements: &[CheckedStatement]) -> String {
 }
 
 async fn list_candidates(connect: &Connect) -> Outcome {
-    let conninfo = resolve_conninfo(connect, None, None)?;
-    let (session, profiles) = (first_contact::connect(&conninfo).await?, known_profiles(connect)?);
+    let options = Options::load(connect, None)?;
+    let conninfo = options.conninfo()?;
+    let (session, profiles) = (first_contact::connect(&conninfo).await?, known_profiles(&options.config)?);
     let known = queue::open_all(&session, &profiles).await.unwrap_or_default();
     let found = crate::sampler::unknown_tables::find_tables(&session, &known, &profiles).await?;
-    let options = settings::same_database(connect, &conninfo, &conninfo.dbname);
+    let options = hints::same_database(connect, &conninfo, &conninfo.dbname);
     let mut out = String::new();
     for draft in &found.drafts {
         let verdict =
@@ -289,12 +293,11 @@ async fn list_candidates(connect: &Connect) -> Outcome {
 }
 
 async fn suggest(connect: &Connect, table: &str) -> Outcome {
-    let conninfo = resolve_conninfo(connect, None, None)?;
+    let options = Options::load(connect, None)?;
+    let conninfo = options.conninfo()?;
     let session = first_contact::connect(&conninfo).await?;
-    let check = format!(
-        "pgwake profile check{} FILE",
-        settings::same_database(connect, &conninfo, &conninfo.dbname)
-    );
+    let check =
+        format!("pgwake profile check{} FILE", hints::same_database(connect, &conninfo, &conninfo.dbname));
     let shown = clean(table);
     let shape = queue::read_table_shape(&session, table)
         .await

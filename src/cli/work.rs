@@ -10,11 +10,9 @@ use tokio::time::sleep_until;
 
 use super::handler::{JobHandler, configured_queues};
 use super::logging::Writer;
+use super::options::settings;
 use super::signals::{Request, Signals};
-use super::{
-    Connect, Failure, Outcome, choose_profiles, ensure_writable, print, print_err, resolve_conninfo,
-    settings,
-};
+use super::{Connect, Failure, Options, Outcome, print, print_err};
 use crate::model::{Event, Sink};
 use crate::postgres::Backoff;
 use crate::queue::QueueError;
@@ -104,8 +102,8 @@ const REPEAT_STOP: Duration = Duration::from_millis(250);
 const JOBS_LEFT: u8 = 3;
 
 pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
-    ensure_writable(connect, args.conninfo.as_deref())?;
-    let mut found = settings::load(connect)?.settings;
+    let options = Options { listen: args.listen, ..Options::load_writable(connect, args.conninfo)? };
+    let mut found = options.settings().clone();
     for (key, value) in [
         ("batch", &args.batch),
         ("concurrency", &args.concurrency),
@@ -137,8 +135,8 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     }
     let setup = worker::Setup {
         name,
-        conninfo: resolve_conninfo(connect, args.conninfo.clone(), args.listen)?,
-        profiles: choose_profiles(connect, args.conninfo.as_deref())?,
+        conninfo: options.conninfo()?,
+        profiles: options.profiles()?,
         settings,
         until_empty: args.until_empty,
     };

@@ -196,7 +196,8 @@ fn the_pages_name_every_variable_that_the_program_reads_or_sets() {
         assert!(!quoted.is_empty(), "{file}");
         quoted
     };
-    for (file, page) in [("cli/settings.rs", &whole), ("cli/logging.rs", &whole), ("worker/exec.rs", &work)]
+    for (file, page) in
+        [("cli/options/settings.rs", &whole), ("cli/logging.rs", &whole), ("worker/exec.rs", &work)]
     {
         for name in source(file) {
             assert!(page.contains(&name), "{name} of {file}");

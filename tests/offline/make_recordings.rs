@@ -278,7 +278,7 @@ fn compose() {
 }
 
 #[tokio::test]
-#[ignore = "takes two minutes and writes src/cli/tour.jsonl; see the module"]
+#[ignore = "takes two minutes and writes src/cli/screen/tour.jsonl; see the module"]
 async fn record_the_tour() {
     fs::create_dir_all(raw()).unwrap();
     incident().await;

@@ -6,10 +6,11 @@ use std::path::PathBuf;
 
 use clap::{ArgAction, Args, Parser, Subcommand};
 
-use super::{
-    check, completions, config, dashboard, demo, doctor, drill, enqueue, event_loop, fleet, job, man,
-    metrics, migrate, profile, replay, runbook, screenshot, status, work,
-};
+use super::demo::drill;
+use super::manual::{completions, man, runbook};
+use super::screen::{event_loop, replay, screenshot};
+use super::watch::{check, metrics, status};
+use super::{config, dashboard, demo, doctor, enqueue, fleet, job, migrate, profile, work};
 
 pub use read::one_line;
 

@@ -6,10 +6,10 @@ use tokio::sync::oneshot;
 
 use super::selection::{Chosen, Selection};
 use super::state::State;
+use crate::cli::dashboard::network::{self, Opened};
 use crate::cli::dashboard::{self, DashboardArgs, Prepared};
-use crate::cli::network::{self, Opened};
-use crate::cli::settings::LoadedSettings;
-use crate::cli::{Connect, Failure, password, print_err, resolve_quietly, trust};
+use crate::cli::options::{password, trust};
+use crate::cli::{Connect, Failure, Options, print_err};
 use crate::diagnosis::Fleet;
 use crate::model::{Member, MemberKind, OutageKind, Place};
 use crate::postgres::Conninfo;
@@ -18,9 +18,8 @@ use crate::tui::state::{FleetPart, Setup};
 
 /// What all dashboards of a fleet are made from.
 pub(super) struct Opener<'a> {
-    pub connect: &'a Connect,
+    pub options: &'a Options,
     pub args: &'a DashboardArgs,
-    pub found: &'a LoadedSettings,
     pub selection: &'a Selection,
     pub state: &'a State,
 }
@@ -63,7 +62,7 @@ impl Opener<'_> {
             }
             Err(failure) => failure,
         };
-        if failure.untrusted.is_some() || failure.wants_password && !self.connect.no_password {
+        if failure.untrusted.is_some() || failure.wants_password && !self.options.connect.no_password {
             return Reached::Question(Box::new(attempt), failure);
         }
         if attempt.member.kind == MemberKind::List {
@@ -84,9 +83,9 @@ impl Opener<'_> {
         }
         let target = self.chosen(member).and_then(|chosen| chosen.target.clone());
         let profiles = self.selection.setup.origins[member.origin].profiles.to_vec();
-        let conninfo = attempt.conninfo.clone();
-        let Prepared { mut setup, network } =
-            dashboard::prepare(self.connect, self.args, self.found, target, profiles, conninfo)?;
+        let options = Options { target, ..self.options.clone() };
+        let sampler = options.watch_setup_of(profiles, attempt.conninfo.clone());
+        let Prepared { mut setup, network } = dashboard::prepare(&options, self.args, sampler)?;
         setup.fleet = Some(FleetPart::Member(attempt.place.clone()));
         let (answer, answered) = oneshot::channel();
         let open = move || drop(answer.send(Opened::connect(network, Arc::new(EventBuffer::default()))));
@@ -129,9 +128,9 @@ impl Opener<'_> {
                 chosen.conninfo.send_modify(|conninfo| conninfo.trusted.remembered.push(owner.key()));
             }
             trust::Answer::Role(role) => {
-                let connect = Connect { user: Some(role), ..self.connect.clone() };
-                let conninfo =
-                    resolve_quietly(&connect, chosen.target.as_ref(), chosen.text.clone(), None)?;
+                let connect = Connect { user: Some(role), ..self.options.connect.clone() };
+                let options = Options { connect, target: chosen.target.clone(), ..self.options.clone() };
+                let conninfo = options.quiet_conninfo()?;
                 attempt.conninfo = in_database_of(&attempt.member, &conninfo);
                 // The other databases of a list may not let this role in.
                 if attempt.member.kind == MemberKind::Named {

@@ -9,16 +9,18 @@ use futures_util::future::{Fuse, FutureExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
+use super::FleetArgs;
 use super::opening::{Attempt, Opener, Reached};
-use super::selection::Selection;
+use super::selection::{Purpose, Selection};
 use super::state::State;
+use crate::cli::dashboard::last_action::LastAction;
+use crate::cli::dashboard::network;
 use crate::cli::dashboard::{self, DashboardArgs, FleetTable};
-use crate::cli::event_loop::{self, ScreenOptions};
-use crate::cli::last_action::LastAction;
-use crate::cli::settings::{self, LoadedSettings};
+use crate::cli::options::{Options, settings};
+use crate::cli::screen::event_loop::{self, ScreenOptions};
+use crate::cli::screen::source::{Live, Source};
 use crate::cli::signals::QuitSignals;
-use crate::cli::source::{Live, Source};
-use crate::cli::{Connect, Failure, Outcome, network, run_to_end};
+use crate::cli::{Connect, Failure, Outcome, run_to_end};
 use crate::diagnosis::FleetView;
 use crate::model::{ActionEvent, Event, Intent, Sink};
 use crate::operations::operator_name;
@@ -42,12 +44,17 @@ struct Flags {
 
 pub(in crate::cli) fn run(
     connect: &Connect,
+    text: Option<String>,
+    fleet: &FleetArgs,
     args: &DashboardArgs,
-    found: &LoadedSettings,
-    selection: &Selection,
 ) -> Outcome {
+    let options = dashboard::load_options(connect, text, args)?;
+    show(&options, args, &Selection::find(&options, fleet, Purpose::Screen)?)
+}
+
+pub(in crate::cli) fn show(options: &Options, args: &DashboardArgs, selection: &Selection) -> Outcome {
     let mut actions = Vec::new();
-    let outcome = show_screens(connect, args, found, selection, &mut actions);
+    let outcome = show_screens(options, args, selection, &mut actions);
     for action in actions {
         action.report();
     }
@@ -55,9 +62,8 @@ pub(in crate::cli) fn run(
 }
 
 fn show_screens(
-    connect: &Connect,
+    options: &Options,
     args: &DashboardArgs,
-    found: &LoadedSettings,
     selection: &Selection,
     actions: &mut Vec<Arc<LastAction>>,
 ) -> Outcome {
@@ -68,7 +74,7 @@ fn show_screens(
     let (setup, sampled, shared) = (selection.setup.clone(), state.clone(), flags.clone());
     network::thread("fleet").spawn(move || run_to_end(sample(&setup, &sampled, &publish, &shared)))?;
 
-    let opener = Opener { connect, args, found, selection, state: &state };
+    let opener = Opener { options, args, selection, state: &state };
     let setup = Setup {
         fleet: Some(FleetPart::Table),
         operator: operator_name(),
@@ -78,7 +84,7 @@ fn show_screens(
     let (mut app, events) = (App::new(setup.clone()), Arc::new(EventBuffer::default()));
     let (mut theme, mut next) = (None, None);
     let options = |theme: &Option<String>| {
-        let options = settings::screen_options(found, &args.appearance, start);
+        let options = settings::screen_options(&options.config, &args.appearance, start);
         ScreenOptions { theme: theme.clone().unwrap_or(options.theme), ..options }
     };
     let asleep = crate::worker::time_asleep();

@@ -8,9 +8,8 @@ use tokio::sync::watch;
 use wildmatch::WildMatch;
 
 use super::FleetArgs;
-use crate::cli::{
-    Connect, Failure, print_warnings, profiles_of_target, resolve_conninfo, resolve_quietly, settings,
-};
+use crate::cli::options::settings;
+use crate::cli::{Connect, Failure, Options, print_warnings};
 use crate::config::{Settings, Target};
 use crate::model::{FleetEvent, FleetSink, Member, MemberKind, Outage, OutageKind};
 use crate::postgres::Conninfo;
@@ -41,53 +40,48 @@ pub(in crate::cli) struct Selection {
 /// What it takes to open the dashboard of an origin's member.
 pub(super) struct Chosen {
     pub target: Option<Target>,
-    /// The connection string on the command line.
-    pub text: Option<String>,
     pub conninfo: watch::Sender<Conninfo>,
 }
 
 /// A target, and the databases that are wanted if it stands for a whole server.
 struct Wanted {
     target: Option<Target>,
-    text: Option<String>,
     databases: Option<Vec<WildMatch>>,
     prefix: String,
 }
 
 impl Selection {
-    /// `text` is the command's connection string.
     pub(in crate::cli) fn find(
-        connect: &Connect,
-        text: Option<String>,
+        options: &Options,
         args: &FleetArgs,
         purpose: Purpose,
     ) -> Result<Self, Failure> {
-        let found = settings::load(connect)?;
         let pattern = args.fleet.as_deref().unwrap_or("*");
         if parts(pattern).next().is_none() {
             return Err(Failure::usage(
                 "--fleet: the pattern is empty; leave out the = to watch all targets",
             ));
         }
-        let mut selection = Self::empty(&found.settings, purpose);
+        let mut selection = Self::empty(options.settings(), purpose);
         selection.title = if pattern == "*" { String::new() } else { clean(pattern) };
         if args.each_database {
-            let target = settings::find_target(connect, text.as_deref())?;
-            let profiles = profiles(connect, target.as_ref())?;
-            let conninfo = resolve_conninfo(connect, text.clone(), None)?;
+            let target = options.target.clone();
+            let profiles = profiles(options)?;
+            let conninfo = options.conninfo()?;
             let name = target.as_ref().map_or_else(|| conninfo.server(), |target| target.name.clone());
             selection.title = format!("{name} {}", selection.title).trim_end().to_owned();
             let databases = Some(parts(pattern).map(WildMatch::new).collect());
-            selection.add(Wanted { target, text, databases, prefix: String::new() }, conninfo, profiles);
+            selection.add(Wanted { target, databases, prefix: String::new() }, conninfo, profiles);
             return Ok(selection);
         }
-        ensure_no_place(connect, text.as_deref())?;
-        let mut known = HashMap::from([(Vec::new(), profiles(connect, None)?)]);
-        for wanted in matching_targets(&found, pattern)? {
+        ensure_no_place(&options.connect, options.text.as_deref())?;
+        let mut known = HashMap::from([(Vec::new(), profiles(options)?)]);
+        for wanted in matching_targets(&options.config, pattern)? {
             let Some(target) = wanted.target.clone() else { continue };
-            let resolved = resolve_quietly(connect, Some(&target), None, None).and_then(|conninfo| {
+            let options = Options { target: Some(target.clone()), ..options.clone() };
+            let resolved = options.quiet_conninfo().and_then(|conninfo| {
                 if !known.contains_key(&target.profiles) {
-                    known.insert(target.profiles.clone(), profiles(connect, Some(&target))?);
+                    known.insert(target.profiles.clone(), profiles(&options)?);
                 }
                 Ok((conninfo, known[&target.profiles].clone()))
             });
@@ -108,7 +102,7 @@ impl Selection {
         let mut selection =
             Self { title: target.name.clone(), ..Self::empty(settings, Purpose::Monitoring) };
         let databases = Some(vec![WildMatch::new("*")]);
-        let wanted = Wanted { target: Some(target), text: None, databases, prefix: String::new() };
+        let wanted = Wanted { target: Some(target), databases, prefix: String::new() };
         let profiles = [Profile::find("jobs")?, Profile::find("outbox")?];
         selection.add(wanted, conninfo, profiles.map(|it| Profile { optional: true, ..it }).into());
         Ok(selection)
@@ -128,7 +122,7 @@ impl Selection {
     }
 
     fn add(&mut self, wanted: Wanted, conninfo: Conninfo, profiles: Arc<[Profile]>) {
-        let Wanted { target, text, databases, prefix } = wanted;
+        let Wanted { target, databases, prefix } = wanted;
         let server = clean(&conninfo.server());
         let name = target.as_ref().map_or_else(|| server.clone(), |target| target.name.clone());
         let member = Member {
@@ -142,7 +136,7 @@ impl Selection {
         let (sender, conninfo) = watch::channel(conninfo);
         let patterns = databases.unwrap_or_default();
         self.setup.origins.push(Origin { member, conninfo, profiles, prefix, patterns });
-        self.chosen.push(Chosen { target, text, conninfo: sender });
+        self.chosen.push(Chosen { target, conninfo: sender });
     }
 
     /// Tells `sink` of all origins, so that it never seems complete before the first answer.
@@ -158,8 +152,8 @@ impl Selection {
 }
 
 /// No script from before a library was known can watch a fleet, so every library counts.
-fn profiles(connect: &Connect, target: Option<&Target>) -> Result<Arc<[Profile]>, Failure> {
-    let mut profiles = profiles_of_target(connect, target)?;
+fn profiles(options: &Options) -> Result<Arc<[Profile]>, Failure> {
+    let mut profiles = options.profiles()?;
     profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
     Ok(profiles.into())
 }
@@ -216,7 +210,7 @@ fn matching_targets(found: &settings::LoadedSettings, pattern: &str) -> Result<V
         let databases: Vec<WildMatch> = parts(pattern).filter_map(|part| asked(part, target)).collect();
         (!databases.is_empty()).then(|| Wanted {
             target: Some(target.clone()),
-            text: None,
+
             databases: target.each_database.then_some(databases),
             prefix: format!("{}/", target.name),
         })

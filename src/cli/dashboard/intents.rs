@@ -1,0 +1,324 @@
+//! Carries out the intents of the screen: actions on queues, the embedded worker and the demo's faults.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use tokio::sync::{Mutex, mpsc, watch};
+use tokio::task::JoinHandle;
+
+use super::last_action::LastAction;
+use crate::cli::handler::{HandlerSource, JobHandler};
+use crate::cli::screen::event_loop::SuspendRequest;
+use crate::demo::Demo;
+use crate::model::{ActionEvent, Ended, Event, Intent, Preview, Sink, TableIntent, WorkerEvent};
+use crate::operations::{Operator, Stopper};
+use crate::postgres::Listener;
+use crate::queue::QueueError;
+use crate::queue::profile::Profile;
+use crate::sampler::Shown;
+use crate::worker::{self, Exec, Stop};
+
+pub(super) struct IntentRunner {
+    pub operator: Operator,
+    pub last_action: Arc<LastAction>,
+    pub worker: EmbeddedWorker,
+    pub demo: Option<Arc<Demo>>,
+    /// Sends requests for job lists and job details to the slow sampler.
+    pub reads: mpsc::Sender<Intent>,
+    /// Sends requests about how tables are read.
+    pub tables: mpsc::Sender<TableIntent>,
+    pub interval: watch::Sender<Duration>,
+    /// What the screen shows, for the samplers.
+    pub shown: watch::Sender<Shown>,
+    /// Whether workers should report their individual steps.
+    pub watching: watch::Sender<bool>,
+    pub always_watch: bool,
+}
+
+/// The dashboard's own worker. It shares the dashboard's LISTEN session.
+pub(super) struct EmbeddedWorker {
+    parts: WorkerParts,
+    /// `None` while no handler is configured.
+    setup: parking_lot::Mutex<Option<(worker::Setup, JobHandler)>>,
+    listener: Arc<Listener>,
+    sink: Arc<dyn Sink>,
+    running: Mutex<Option<RunningWorker>>,
+    /// The queues that it was last started on.
+    queues: Mutex<Vec<String>>,
+}
+
+/// What the dashboard needs to give its worker a handler, at the start or later.
+pub(super) struct WorkerParts {
+    pub conninfo: crate::postgres::Conninfo,
+    pub profiles: watch::Receiver<Vec<Profile>>,
+    /// How long running jobs may take when the worker stops.
+    pub grace: Duration,
+    pub source: Option<HandlerSource>,
+    /// Gets the handler's command, so that the screen can wait for it.
+    pub commands: Arc<OnceLock<Exec>>,
+}
+
+struct RunningWorker {
+    stop: Stop,
+    task: JoinHandle<()>,
+}
+
+impl IntentRunner {
+    /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Suspend requests
+    /// and the intents `Jobs`, `Job`, `Pace`, `Watch` and `Stop` don't wait for earlier intents.
+    pub(super) async fn run(
+        self,
+        mut intents: mpsc::Receiver<Intent>,
+        mut suspends: mpsc::UnboundedReceiver<SuspendRequest>,
+    ) {
+        let Self {
+            mut operator,
+            last_action,
+            worker,
+            demo,
+            reads,
+            tables,
+            interval,
+            shown,
+            watching,
+            always_watch,
+        } = self;
+        let stopper = operator.stopper();
+        let (actions, mut next_action) = mpsc::channel::<Intent>(16);
+        let stop_current = stopper.clone();
+        let refusals = worker.sink.clone();
+        let dispatch = async move {
+            while let Some(intent) = intents.recv().await {
+                let channel = match intent {
+                    Intent::Quit => break,
+                    Intent::Stop => {
+                        stop_current.stop();
+                        continue;
+                    }
+                    Intent::Pace { interval_ms } => {
+                        interval.send_replace(Duration::from_millis(interval_ms));
+                        continue;
+                    }
+                    Intent::Show { queue } => {
+                        shown.send_modify(|shown| shown.queue = queue);
+                        continue;
+                    }
+                    Intent::Leases(detail) => {
+                        shown.send_modify(|shown| shown.leases = detail);
+                        continue;
+                    }
+                    Intent::Watch { on } => {
+                        watching.send_replace(on || always_watch);
+                        continue;
+                    }
+                    Intent::Table(intent) => {
+                        if tables.try_send(intent).is_err() {
+                            refuse(refusals.as_ref(), "this", "earlier requests are still running");
+                        }
+                        continue;
+                    }
+                    Intent::Jobs { .. } | Intent::Job { .. } => &reads,
+                    _ => &actions,
+                };
+                if channel.try_send(intent).is_err() {
+                    refuse(refusals.as_ref(), "this", "earlier requests are still running");
+                }
+            }
+            stop_current.stop_for_good();
+        };
+        let run_actions = async {
+            loop {
+                let intent = tokio::select! {
+                    biased;
+                    intent = next_action.recv() => intent,
+                    never = operator.stay_connected() => match never {},
+                };
+                let Some(intent) = intent else { break };
+                carry_out(&mut operator, &last_action, &worker, demo.as_ref(), intent).await;
+            }
+        };
+        let work = async {
+            tokio::select! {
+                _ = async { tokio::join!(dispatch, run_actions) } => {}
+                () = worker.follow_suspends(&mut suspends, &stopper) => {}
+            }
+        };
+        // Stop the worker even after a panic (already reported): it still holds leases and runs commands.
+        let _ = AssertUnwindSafe(work).catch_unwind().await;
+        worker.stop().await;
+    }
+}
+
+impl EmbeddedWorker {
+    pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
+        let (setup, running, queues) = Default::default();
+        Self { parts, setup, listener, sink, running, queues }
+    }
+
+    pub(super) fn set_handler(&self, handler: JobHandler, settings: crate::config::WorkerSettings) {
+        if let Some(exec) = handler.exec() {
+            self.parts.commands.get_or_init(|| exec.clone());
+        }
+        let setup = worker::Setup {
+            name: worker::unique_name(),
+            conninfo: self.parts.conninfo.clone(),
+            profiles: Vec::new(),
+            settings: crate::config::WorkerSettings { grace: self.parts.grace, ..settings },
+            until_empty: false,
+        };
+        *self.setup.lock() = Some((setup, handler));
+    }
+
+    /// Reads the configuration file again, unless there's a handler already.
+    fn find_handler(&self) {
+        let source = self.parts.source.as_ref().filter(|_| self.setup.lock().is_none());
+        match source.map(HandlerSource::read) {
+            Some(Ok(Some((handler, settings, found)))) => {
+                self.set_handler(handler, settings);
+                self.sink.emit(Event::Handler(found));
+            }
+            Some(Err(failure)) => refuse(self.sink.as_ref(), "start the worker", &failure.line),
+            Some(Ok(None)) | None => {}
+        }
+    }
+
+    /// Closes the LISTEN session and stops the worker while the program is suspended: nobody would read the session's
+    /// notifications or renew the worker's leases.
+    async fn follow_suspends(
+        &self,
+        suspends: &mut mpsc::UnboundedReceiver<SuspendRequest>,
+        stopper: &Stopper,
+    ) {
+        let mut was_running = false;
+        while let Some(request) = suspends.recv().await {
+            if let Some(begun) = request {
+                stopper.stop();
+                self.listener.pause().await;
+                was_running |= self.stop().await;
+                let _ = begun.send(());
+            } else {
+                self.listener.resume();
+                if std::mem::take(&mut was_running) {
+                    self.start_again().await;
+                }
+            }
+        }
+        // The screen has closed. Never return, because that would cancel the intents that are still running.
+        std::future::pending().await
+    }
+
+    /// Stops the worker gracefully. Returns whether one was running.
+    async fn stop(&self) -> bool {
+        // Keep the lock, so that a second caller also waits until the worker has stopped.
+        let mut running = self.running.lock().await;
+        let Some(old) = running.take() else { return false };
+        let was_running = !old.task.is_finished();
+        old.stop.stop();
+        let _ = old.task.await;
+        was_running
+    }
+
+    async fn start_again(&self) {
+        let queues = self.queues.lock().await.clone();
+        self.start(queues).await;
+    }
+
+    async fn start(&self, queues: Vec<String>) {
+        let mut running = self.running.lock().await;
+        if running.as_ref().is_some_and(|r| !r.task.is_finished()) {
+            return;
+        }
+        let configured = self.setup.lock().clone();
+        let Some((mut setup, handler)) = configured else {
+            refuse(self.sink.as_ref(), "start the worker", "no handler is configured");
+            return;
+        };
+        if let Err(error) = handler.check() {
+            refuse(self.sink.as_ref(), "start the worker", &error.to_string());
+            return;
+        }
+        // A worker without named queues would serve them all.
+        if queues.is_empty() {
+            refuse(self.sink.as_ref(), "start the worker", "no queue was chosen");
+            return;
+        }
+        self.queues.lock().await.clone_from(&queues);
+        setup.profiles = self.parts.profiles.borrow().clone();
+        let (stop, stopped) = Stop::new();
+        let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
+        let task = tokio::spawn(async move {
+            let ended = worker::run_on(setup, &queues, handler, listener, sink.clone(), stopped).await;
+            if let Err(error) = ended {
+                let trouble = Some(error.to_string());
+                sink.emit(Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));
+            }
+        });
+        *running = Some(RunningWorker { stop, task });
+    }
+}
+
+async fn carry_out(
+    operator: &mut Operator,
+    last_action: &LastAction,
+    worker: &EmbeddedWorker,
+    demo: Option<&Arc<Demo>>,
+    intent: Intent,
+) {
+    let sink = worker.sink.as_ref();
+    match &intent {
+        // Errors name their operation, because another popup may have been opened since.
+        Intent::Preview(operation) => {
+            operator.set_profiles(worker.parts.profiles.borrow().clone());
+            let preview = operator.preview(operation).await.unwrap_or_else(|e| Preview {
+                refusal: Some(e.to_string()),
+                ..Preview::new(operation.clone(), "", "")
+            });
+            sink.emit(Event::Action(ActionEvent::Preview(Box::new(preview))));
+        }
+        Intent::Run(preview) => {
+            last_action.begin(preview);
+            let ended = operator.run(preview).await.unwrap_or_else(|e| Ended {
+                queue: String::new(),
+                target: preview.target.clone(),
+                ok: false,
+                text: match &e {
+                    QueueError::Pg(e) => format!("{}: {e}", e.outcome("changed")),
+                    _ => format!("nothing was changed: {e}"),
+                },
+            });
+            last_action.end(&ended);
+            sink.emit(Event::Action(ActionEvent::Ended(ended)));
+        }
+        Intent::FindHandler => worker.find_handler(),
+        Intent::StartWorker { queues } => worker.start(queues.clone()).await,
+        Intent::Worker { on: true } => worker.start_again().await,
+        Intent::Worker { on: false } => {
+            worker.stop().await;
+        }
+        Intent::Lesson(lesson) => {
+            let Some(demo) = demo else { return };
+            let outcome = match lesson {
+                Some(lesson) => demo.teach(*lesson).await.map(drop),
+                None => demo.end_lesson().await.map(drop),
+            };
+            if let Err(e) = outcome {
+                refuse(sink, "run the lesson", &e.to_string());
+            }
+        }
+        Intent::Fault(fault) => {
+            let Some(demo) = demo else { return };
+            match demo.inject(*fault).await {
+                Ok(text) => sink.emit(Event::Action(ActionEvent::FaultDone { text })),
+                Err(e) => refuse(sink, "inject a fault", &e.to_string()),
+            }
+        }
+        // Handled elsewhere: by `IntentRunner::run`, the slow sampler, the player or the event loop.
+        _ => {}
+    }
+}
+
+fn refuse(sink: &dyn Sink, what: &str, why: &str) {
+    sink.emit(Event::Action(ActionEvent::Refused { what: what.to_owned(), why: why.to_owned() }));
+}

@@ -1,0 +1,197 @@
+//! The dashboard's network thread: its first connection, and all database I/O until the screen closes.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use tokio::runtime::Runtime;
+use tokio::sync::{mpsc, watch};
+
+use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
+use super::last_action::LastAction;
+use super::table_guide::TableGuide;
+use crate::cli::handler::{HandlerSource, JobHandler};
+use crate::cli::options::settings;
+use crate::cli::runtime::end_runtime;
+use crate::cli::screen::event_loop::SuspendRequest;
+use crate::cli::{Connect, Failure, first_contact, open_sampler, runtime};
+use crate::config;
+use crate::demo::Demo;
+use crate::model::{Audited, Event, Sink};
+use crate::operations::{Operator, audit_path};
+use crate::postgres::{ListenConfig, Listener};
+use crate::queue::Draft;
+use crate::queue::profile::Profile;
+use crate::sampler::{self, EventBuffer, Sampler, SlowSampler};
+use crate::worker;
+
+/// How long the network thread may take to shut down. Running jobs finish or are given back in this time.
+pub(in crate::cli) const NETWORK_END: Duration = Duration::from_secs(2);
+
+pub(in crate::cli) struct Network {
+    pub sampler: sampler::Setup,
+    pub handler: Option<JobHandler>,
+    pub worker: config::WorkerSettings,
+    pub demo: Option<Arc<Demo>>,
+    /// Collect the workers' steps all the time, not only while the screen that shows them is open.
+    pub watch: bool,
+    /// The user's options, with which the configuration file and the folder of profiles are found. `None` in the demo.
+    pub options: Option<Connect>,
+}
+
+/// The first connection's sessions, and the tables that were recognized if there was no known queue.
+struct Connected {
+    sampler: Sampler,
+    listener: Listener,
+    profiles: watch::Sender<Vec<Profile>>,
+    recognized: Option<Vec<Draft>>,
+}
+
+/// A dashboard's first connection, with the runtime that owns its sockets.
+pub(in crate::cli) struct Opened {
+    pub events: Arc<EventBuffer>,
+    network: Network,
+    connected: Connected,
+    runtime: Detached,
+}
+
+/// A runtime that may be dropped anywhere, even inside another. A thread of its own ends it then.
+struct Detached(Option<Runtime>);
+
+impl Drop for Detached {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.0.take() {
+            let _ = thread("closing").spawn(|| end_runtime(runtime));
+        }
+    }
+}
+
+impl Opened {
+    /// Blocks until the queues are open.
+    pub(in crate::cli) fn connect(mut network: Network, events: Arc<EventBuffer>) -> Result<Self, Failure> {
+        let (runtime, sink): (_, Arc<dyn Sink>) = (runtime()?, events.clone());
+        let connected = runtime.block_on(Box::pin(connect(&mut network, &sink)));
+        let runtime = Detached(Some(runtime));
+        Ok(Self { events, network, connected: connected?, runtime })
+    }
+
+    /// Blocks until the screen has closed.
+    pub(in crate::cli) fn run(mut self, screen: ScreenEnds) {
+        if let Some(runtime) = self.runtime.0.take() {
+            runtime.block_on(run_network(self.network, self.connected, self.events, screen));
+            end_runtime(runtime);
+        }
+    }
+}
+
+/// A thread for database I/O. Debug builds need more than the default stack of 2 MiB.
+pub(in crate::cli) fn thread(name: &str) -> std::thread::Builder {
+    std::thread::Builder::new().name(name.to_owned()).stack_size(8 << 20)
+}
+
+async fn connect(network: &mut Network, sink: &Arc<dyn Sink>) -> Result<Connected, Failure> {
+    let setup = &mut network.sampler;
+    let (profiles, live) = watch::channel(setup.profiles.clone());
+    setup.live_profiles = Some(live);
+    let (sampler, recognized) = match (open_sampler(setup).await, &network.options) {
+        (Err(failure), Some(options)) => {
+            let found = first_contact::add_guesses(options, setup, failure).await?;
+            profiles.send_replace(setup.profiles.clone());
+            (open_sampler(setup).await?, Some(found.drafts))
+        }
+        (sampler, _) => (sampler?, None),
+    };
+    let channels = crate::queue::channels(sampler.queues());
+    let config = ListenConfig::new(setup.conninfo.clone(), channels).map_err(Failure::failed)?;
+    let listener = Listener::follow(config, sampler.channels(), sink.clone());
+    Ok(Connected { sampler, listener, profiles, recognized })
+}
+
+/// What the network thread shares with the screen.
+pub(in crate::cli) struct ScreenEnds {
+    pub intents: mpsc::Receiver<crate::model::Intent>,
+    pub leave: watch::Receiver<bool>,
+    pub pauses: mpsc::UnboundedReceiver<SuspendRequest>,
+    pub commands: Arc<OnceLock<worker::Exec>>,
+    pub last_action: Arc<LastAction>,
+}
+
+/// Runs all database I/O until the screen closes.
+async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>, screen: ScreenEnds) {
+    let ScreenEnds { intents, leave, pauses, commands, last_action } = screen;
+    let Connected { mut sampler, listener, profiles, recognized } = connected;
+    let attention = sampler.attention();
+    let (setup, options) = (network.sampler, network.options);
+    let noted = last_action.clone();
+    let shown = sink.clone();
+    let progress = move |event: Event| {
+        noted.note(&event);
+        shown.emit(event);
+    };
+    let operator = Operator::new(
+        setup.conninfo.clone(),
+        setup.profiles.clone(),
+        // Not set for a standby: the standby rejects writes itself, and may be promoted later.
+        setup.read_only.clone(),
+        Audited::FROM_DASHBOARD.to_owned(),
+        audit_path(),
+        Arc::new(progress),
+    );
+    let parts = WorkerParts {
+        conninfo: setup.conninfo.clone(),
+        profiles: profiles.subscribe(),
+        grace: NETWORK_END.mul_f64(0.6),
+        source: options.clone().map(HandlerSource),
+        commands,
+    };
+    let worker = EmbeddedWorker::new(parts, Arc::new(listener), sink.clone());
+    network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
+    let is_search =
+        options.as_ref().is_some_and(|options| first_contact::is_search(options, &setup.profiles));
+    let beside = (is_search && recognized.is_none()).then(|| sampler.queues().to_vec());
+    let folder = options.and_then(|options| settings::load(&options).ok()?.folder("profiles"));
+    let mut guide = TableGuide::new(setup.conninfo.clone(), profiles, folder, sink.clone());
+    guide.add_recognized(recognized.unwrap_or_default());
+    let (tables, about_tables) = mpsc::channel(16);
+    let guide = Box::pin(guide.run(beside, about_tables));
+    let (interval, intervals) = watch::channel(setup.sampling.interval);
+    let (watching, is_watching) = watch::channel(network.watch);
+    let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
+    let (reads, to_read) = mpsc::channel(16);
+    let slow = SlowSampler::for_dashboard(setup, attention.clone()).beside(sampler.surveys());
+    let slow = slow.run(sink.clone(), to_read, leave.clone());
+    let runner = IntentRunner {
+        operator,
+        last_action,
+        worker,
+        demo: network.demo,
+        reads,
+        tables,
+        interval,
+        shown: attention.shown,
+        watching,
+        always_watch: network.watch,
+    };
+    let (mut gone, left) = (leave.clone(), leave.clone());
+    let work = runner.run(intents, pauses);
+    tokio::pin!(work);
+    let fast = sampler.run(sink, intervals, leave);
+    // Catch a sampler panic so that the runner still shuts down gracefully. The panic hook reports the panic and closes
+    // the screen.
+    let sample =
+        AssertUnwindSafe(async { tokio::join!(fast, slow, steps, until_gone(guide, left)) }).catch_unwind();
+    tokio::pin!(sample);
+    // Sampling continues while the runner finishes its work.
+    tokio::select! {
+        () = &mut work => {}
+        _ = async { tokio::join!(&mut sample, gone.wait_for(|gone| *gone)) } => work.await,
+    }
+}
+
+async fn until_gone(work: impl Future<Output = ()>, mut leave: watch::Receiver<bool>) {
+    tokio::select! {
+        () = work => {}
+        _ = leave.wait_for(|gone| *gone) => {}
+    }
+}

@@ -1,0 +1,98 @@
+//! The failure of a command: its message, its exit code and what to try.
+
+use std::error::Error;
+use std::io::IsTerminal;
+
+use crate::postgres::{Conninfo, UntrustedOwner};
+use crate::queue::QueueError;
+
+/// Why a command failed, in one line.
+#[derive(Debug)]
+pub struct Failure {
+    pub(super) code: u8,
+    pub(super) line: String,
+    /// Set if the command refused to read a table because its owner isn't trusted. The user may then trust the owner.
+    pub(super) untrusted: Option<Box<UntrustedOwner>>,
+    /// Set if the command found no queue in this database, so that pgwake can say what it has instead.
+    pub(super) no_queue_in: Option<Box<Conninfo>>,
+    /// Whether the database can't be reached or has no queue.
+    pub(super) is_wrong_place: bool,
+    /// Whether the server wants a password, or another one.
+    pub(super) wants_password: bool,
+    /// What to try.
+    pub(super) notes: Vec<String>,
+}
+
+impl Failure {
+    /// Exit code 1.
+    pub fn failed(why: impl Into<Box<dyn Error>>) -> Self {
+        let why = why.into();
+        let causes =
+            || std::iter::successors(Some(why.as_ref() as &(dyn Error + 'static)), |e| (**e).source());
+        let untrusted =
+            causes().find_map(|error| error.downcast_ref::<UntrustedOwner>().cloned().map(Box::new));
+        let is_wrong_place = causes().any(is_about_the_place);
+        Self { code: 1, untrusted, is_wrong_place, ..Self::usage(why) }
+    }
+
+    /// Ends the program with this code and prints nothing more.
+    pub(super) fn already_reported(code: u8) -> Self {
+        Self { code, ..Self::usage("") }
+    }
+
+    /// Wrong usage, or no terminal: exit code 2.
+    pub fn usage(why: impl ToString) -> Self {
+        Self {
+            code: 2,
+            line: why.to_string(),
+            untrusted: None,
+            no_queue_in: None,
+            is_wrong_place: false,
+            wants_password: false,
+            notes: Vec::new(),
+        }
+    }
+
+    /// The failure to open the queues of a database.
+    pub(super) fn of_opening(error: QueueError, conninfo: &Conninfo) -> Self {
+        let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
+        let wants_password = matches!(&error, QueueError::Pg(error) if error.is_about_the_password());
+        Self { no_queue_in, wants_password, ..Self::failed(error) }
+    }
+
+    /// The reason and its notes on one line.
+    pub(super) fn in_one_line(&self) -> String {
+        [std::slice::from_ref(&self.line), &self.notes].concat().join("; ")
+    }
+
+    /// For a person, each note has its own line.
+    pub(super) fn for_standard_error(&self) -> String {
+        if !std::io::stderr().is_terminal() {
+            return self.in_one_line();
+        }
+        [std::slice::from_ref(&self.line), &self.notes].concat().join("\n  ").replace('`', "")
+    }
+}
+
+fn is_about_the_place(error: &(dyn Error + 'static)) -> bool {
+    use crate::postgres::Error::Connect;
+    use crate::worker::WorkerError;
+    let of_queue =
+        |error: &QueueError| matches!(error, QueueError::NoQueue(_) | QueueError::Pg(Connect { .. }));
+    match error.downcast_ref() {
+        Some(WorkerError::Queue(error)) => of_queue(error),
+        Some(WorkerError::Pg(Connect { .. })) => true,
+        _ => {
+            error.downcast_ref().is_some_and(of_queue)
+                || matches!(error.downcast_ref(), Some(Connect { .. }))
+        }
+    }
+}
+
+impl<E: Error + 'static> From<E> for Failure {
+    fn from(why: E) -> Self {
+        Self::failed(why)
+    }
+}
+
+pub type Outcome = Result<(), Failure>;

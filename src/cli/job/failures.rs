@@ -1,0 +1,117 @@
+//! `pgwake job failures`: why jobs failed, grouped by cause.
+
+use clap::Args;
+use serde_json::json;
+
+use crate::cli::options::hints::same_queue;
+use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print};
+use crate::diagnosis::why_job_waits::describe_cause;
+use crate::model::{Backlog, Cause, Causes, JobAction};
+use crate::queue::Queue;
+use crate::sampler::SlowSampler;
+use crate::text::{clean, count, counted, quote_shell};
+
+#[derive(Debug, Args)]
+pub struct FailuresArgs {
+    /// Connection string or database name.
+    pub conninfo: Option<String>,
+    /// Print JSON: an array with an entry for each queue.
+    #[arg(long)]
+    pub json: bool,
+}
+
+pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
+    let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
+    let settings = setup.conninfo.settings().to_vec();
+    let mut sampler = Box::new(SlowSampler::new(setup.clone()));
+    let backlogs = match sampler.pass().await {
+        Ok(backlogs) => backlogs,
+        Err(error) => {
+            let failure = Failure::of_opening(error, &setup.conninfo);
+            first_contact::add_guesses(connect, &mut setup, failure).await?;
+            *sampler = SlowSampler::new(setup);
+            Box::pin(sampler.pass()).await?
+        }
+    };
+    if args.json {
+        let all: Vec<_> = backlogs
+            .iter()
+            .map(|b| {
+                let (read, why) = (b.causes.value(), b.causes.trouble().map(ToString::to_string));
+                let (seen, more) = read.map_or((None, None), |c| (Some(c.seen), Some(c.more)));
+                let total = read.and_then(|c| if c.more { c.total.current().copied() } else { Some(c.seen) });
+                let causes = read.map(|c| c.causes.iter().map(|cause| as_json(c, cause)).collect::<Vec<_>>());
+                json!({ "queue": b.queue, "read": seen, "is_sample": more, "failed": total, "causes": causes, "reason": why,
+                        "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
+            })
+            .collect();
+        return print(&format!("{:#}\n", json!(all)));
+    }
+    for backlog in &backlogs {
+        let options = same_queue(connect, &settings, &backlog.queue);
+        print(&as_text(backlog, &options))?;
+        let has_failed = backlog.causes.value().is_some_and(|all| all.causes.iter().any(|c| c.jobs > 0));
+        if has_failed && let Some(queue) = sampler.queue(&backlog.queue) {
+            print(&format!("{}\n", how_to_retry(queue, &options)))?;
+        }
+    }
+    Ok(())
+}
+
+/// The command for a retry, or why pgwake would refuse it.
+fn how_to_retry(queue: &Queue, options: &str) -> String {
+    if let Some(why) = queue.why_read_only() {
+        return format!("cannot retry: {why}");
+    }
+    match queue.action_refusal(JobAction::Retry) {
+        Some(refusal) => clean(&refusal),
+        None => format!("to retry one carefully: pgwake job retry --careful --cause TEXT{options}"),
+    }
+}
+
+fn as_json(all: &Causes, cause: &Cause) -> serde_json::Value {
+    let mut json = json!(Cause { is_estimate: false, ..cause.clone() });
+    json["quality"] = json!(all.quality_of(cause));
+    json["example"] = json!(cause.example);
+    json
+}
+
+/// `options` are appended to the suggested command, so that it targets this queue.
+fn as_text(backlog: &Backlog, options: &str) -> String {
+    let queue = &backlog.queue;
+    let Some(found) = backlog.causes.value() else {
+        let why = backlog.causes.trouble().map(ToString::to_string).unwrap_or_default();
+        return format!("{queue}: can't read the failed jobs: {why}\n");
+    };
+    let cancelled =
+        backlog.cancelled.current().filter(|jobs| jobs.seen > 0).map_or_else(String::new, |jobs| {
+            let at_least = if jobs.more { "at least " } else { "" };
+            format!(", not counting {at_least}{}", counted(jobs.seen, "cancelled job"))
+        });
+    if found.causes.is_empty() {
+        return format!("{queue}: no job has failed{cancelled}\n");
+    }
+    let of = if found.more
+        && let Some(jobs) = found.total.current()
+    {
+        format!("{}, their causes by a sample", found.total.quality().counted(*jobs, "failed job"))
+    } else if found.more {
+        format!("the newest {} failed jobs only", count(found.seen))
+    } else {
+        counted(found.seen, "failed job")
+    };
+    let mut text = format!("{queue}: {of}{cancelled}\n");
+    for cause in &found.causes {
+        let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
+        let about = describe_cause(cause, backlog.taken_at, clock);
+        let name = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
+        text +=
+            &format!("  {name}: {}, {about}\n", found.quality_of(cause).counted(cause.all_jobs(), "job"));
+    }
+    if let Some(id) =
+        found.causes.iter().find_map(|cause| cause.example.as_ref().and(cause.example_id.as_ref()))
+    {
+        text += &format!("to see the first error in full: pgwake job {}{options}\n", quote_shell(id));
+    }
+    text
+}

@@ -1,0 +1,182 @@
+//! `pgwake job`: finds a job, explains why it doesn't run, and shows what happened to it. Its commands act on jobs.
+
+mod failures;
+mod leases;
+pub(super) mod operation;
+mod progress_line;
+
+use chrono::{DateTime, Utc};
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use super::options::hints;
+use super::watch::watched::Watched;
+use super::{Connect, Failure, Options, Outcome, first_contact, print};
+use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
+use crate::model::{JobAction, JobDetail, JobFacts, JobState};
+use crate::text::{bytes_count, clean, did_you_mean, job_name};
+
+#[derive(Debug, Args)]
+#[command(subcommand_negates_reqs = true)]
+pub struct JobArgs {
+    #[command(subcommand)]
+    pub command: Option<JobCommand>,
+    /// Id of a job, or a type: then the job of that type that has waited longest.
+    #[arg(value_name = "ID|TYPE", required = true)]
+    pub job: Option<String>,
+    /// Also print the start of the payload.
+    #[arg(long)]
+    pub payload: bool,
+    /// Print JSON: an array with an entry for each queue that has such a job.
+    #[arg(long)]
+    pub json: bool,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum JobCommand {
+    /// List the leases.
+    Leases(leases::LeasesArgs),
+    /// Group failed jobs by cause: the exception and its message, without ids.
+    Failures(failures::FailuresArgs),
+    /// Release leases, so that other workers can claim the jobs.
+    Release(operation::OperationArgs),
+    /// Make failed or cancelled jobs ready again, due now.
+    Retry(operation::OperationArgs),
+    /// Mark waiting jobs as cancelled, or as failed if the queue has no such state.
+    GiveUp(operation::OperationArgs),
+    /// Make scheduled jobs due now.
+    RunNow(operation::OperationArgs),
+    /// Keep workers from claiming jobs of a type, or of a whole queue.
+    Pause(operation::PauseArgs),
+    /// Let workers claim the jobs of a paused type or queue again.
+    Resume(operation::PauseArgs),
+}
+
+/// Hides a `pgwake job` subcommand at the top level, where it used to live and still works.
+pub(super) fn hide_old_name(command: clap::Command) -> clap::Command {
+    let is_old = JobCommand::has_subcommand(command.get_name());
+    command.hide(is_old)
+}
+
+pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outcome {
+    match command {
+        JobCommand::Leases(args) => leases::run(connect, args).await,
+        JobCommand::Failures(args) => failures::run(connect, args).await,
+        JobCommand::Release(args) => operation::run(connect, JobAction::Release, args).await,
+        JobCommand::Retry(args) => operation::run(connect, JobAction::Retry, args).await,
+        JobCommand::GiveUp(args) => operation::run(connect, JobAction::GiveUp, args).await,
+        JobCommand::RunNow(args) => operation::run(connect, JobAction::RunNow, args).await,
+        JobCommand::Pause(args) => operation::pause(connect, true, args).await,
+        JobCommand::Resume(args) => operation::pause(connect, false, args).await,
+    }
+}
+
+pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
+    match (args.command, args.job) {
+        (Some(command), None) => run_command(connect, command).await,
+        (None, Some(job)) => show(connect, operation::plain_id(&job), args.payload, args.json).await,
+        _ => Err(Failure::usage("job: give the id or type of a job, or one command")),
+    }
+}
+
+async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {
+    let mut setup = Options::load(connect, None)?.watch_setup()?;
+    let settings = setup.conninfo.settings().to_vec();
+    let (Watched { samples, tracker, .. }, mut slow) =
+        match Box::pin(Watched::in_full(connect, setup.clone())).await {
+            Ok(opened) => opened,
+            Err(failure) => {
+                first_contact::add_guesses(connect, &mut setup, failure).await?;
+                Box::pin(Watched::in_full(connect, setup)).await?
+            }
+        };
+    let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
+    for sample in &samples {
+        let facts = tracker.facts(sample);
+        let detail = match slow.find_job(&sample.queue, wanted, with_payload).await {
+            Ok(detail) => detail,
+            Err(e) => {
+                let why = explain_unread(&e.trouble().to_string(), facts);
+                unread.push(format!("{}: {}", sample.queue, why.text));
+                continue;
+            }
+        };
+        let Some((detail, job)) =
+            detail.and_then(|d| d.found.value().cloned().flatten().map(|job| (d, job)))
+        else {
+            continue;
+        };
+        let why = explain(&job, facts);
+        let fix = why.command(&job.row.id, &hints::same_queue(connect, &settings, &sample.queue));
+        values.push(as_json(&detail, &job, &why, fix.as_deref()));
+        texts.push(as_text(&detail, &job, &why, fix.as_deref()));
+    }
+    if texts.is_empty() {
+        let name = clean(wanted);
+        let is_hidden = samples.iter().any(|s| s.evidence.row_security.current() == Some(&true));
+        let hidden = if is_hidden { ", or row security hides it from this role" } else { "" };
+        let backlogs = samples.iter().filter_map(|sample| tracker.facts(sample).backlog);
+        let lists = backlogs.flat_map(|b| [&b.ready, &b.scheduled, &b.running, &b.failed, &b.done]);
+        let types = lists.filter_map(|list| list.value()).flat_map(|list| &list.types);
+        let near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()));
+        return Err(Failure::failed(match unread.is_empty() {
+            true => {
+                format!("no job has the id or the type {name}; it may be done and deleted{hidden}{near}")
+            }
+            false => format!("can't look for job {name}: {}", unread.join("; ")),
+        }));
+    }
+    if json { print(&format!("{:#}\n", json!(values))) } else { print(&texts.concat()) }
+}
+
+/// Formats a job: first the reason for its state, then its history.
+fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> String {
+    let state = job.row.state.map_or(job.status.as_str(), |state| state.word());
+    let (queue, name) = (&detail.queue, job_name(&job.row.id, &job.row.job_type));
+    let mut text = format!("{queue}: {name}, {state}\n  {}\n", why.text);
+    if let Some(fix) = fix {
+        text += &format!("  try: {fix}\n");
+    }
+    let clock = |at: DateTime<Utc>| at.format("%Y-%m-%d %H:%M:%SZ").to_string();
+    for (name, value) in history(job, detail, clock) {
+        text += &format!("  {name:<9} {value}\n");
+    }
+    if let Some(error) = job.error.as_ref().filter(|error| !why.text.ends_with(*error)) {
+        text += &format!("  error\n    {}\n", error.replace('\n', "\n    "));
+    }
+    text + &match (&job.payload.text, job.payload.stored) {
+        (Some(payload), _) => format!("  payload\n    {}\n", payload.replace('\n', "\n    ")),
+        (None, Some(size)) => format!("  payload   {}, --payload prints it\n", bytes_count(size)),
+        (None, None) => String::new(),
+    }
+}
+
+fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> serde_json::Value {
+    json!({
+        "queue": detail.queue,
+        "id": job.row.id,
+        "type": job.row.job_type,
+        "state": job.row.state.map(JobState::word),
+        "cause": why.cause,
+        "text": why.text,
+        "fix": fix,
+        "waits_for": job.waits_for,
+        "attempts": job.row.attempts,
+        "max_attempts": job.row.max_attempts,
+        "worker": job.ran_by().or(job.row.holder.as_ref()),
+        "created": job.created,
+        "due": job.run_at,
+        "started": job.started,
+        "waited_s": job.waited().map(|time| time.as_seconds_f64()),
+        "ended": job.finished,
+        "ran_s": job.ran().map(|time| time.as_seconds_f64()),
+        "lease_expires": job.expires,
+        "error": job.error,
+        "error_headline": job.last_error(),
+        "attempt_log": job.log.value().map(|log| &log.attempts),
+        "attempt_log_is_cut": job.log.value().map(|log| log.more),
+        "attempt_log_reason": job.log.trouble().filter(|_| !job.log.is_unread()).map(ToString::to_string),
+        "payload": job.payload.text,
+        "releases": detail.releases.value(),
+    })
+}

@@ -1,0 +1,5 @@
+//! Commands that print documentation, and need no server.
+
+pub(super) mod completions;
+pub(super) mod man;
+pub(super) mod runbook;

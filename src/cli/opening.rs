@@ -1,0 +1,48 @@
+//! Opens the queues of a database for a command, and says why if that fails.
+
+use super::{Failure, print_warnings};
+use crate::postgres::{Conninfo, Purpose, Session};
+use crate::queue::profile::Profile;
+use crate::queue::{self, Queue, QueueError};
+use crate::sampler::{self, Sampler};
+
+pub(super) async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
+    let sampler = open_sampler(&setup).await?;
+    print_warnings(&sampler.left_out());
+    Ok(sampler)
+}
+
+pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Failure> {
+    let error = match Sampler::connect(setup.clone()).await {
+        Ok(sampler) => return Ok(sampler),
+        Err(error) => error,
+    };
+    let mut notes = Vec::new();
+    if matches!(error, QueueError::Problem { .. })
+        && let Ok(session) = Session::connect(&setup.conninfo, Purpose::Stats).await
+    {
+        notes = queue::release_warnings(&session, &setup.profiles).await;
+    }
+    Err(Failure { notes, ..Failure::of_opening(error, &setup.conninfo) })
+}
+
+/// Opens the queues of these profiles. Fails if there are none.
+pub(super) async fn open_queues(
+    conninfo: &Conninfo,
+    session: &Session,
+    profiles: &[Profile],
+) -> Result<Vec<Queue>, Failure> {
+    let found = queue::find_queues(session, profiles, &[]).await;
+    // If there's no queue, the failure names such releases.
+    if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
+        print_warnings(&queue::release_warnings(session, profiles).await);
+    }
+    let queue::Found { queues, listing } = found?;
+    print_warnings(&session.left_out());
+    print_warnings(crate::model::describe_unlisted(listing.unlisted).as_slice());
+    if queues.is_empty() {
+        Err(Failure::of_opening(QueueError::NoQueue(crate::text::clean(&conninfo.dbname)), conninfo))
+    } else {
+        Ok(queues)
+    }
+}

@@ -1,0 +1,122 @@
+//! Chooses the profiles of a command, and applies the limits of the configuration file to them.
+
+use super::Options;
+use super::settings::{self, LoadedSettings};
+use crate::cli::{Failure, Outcome};
+use crate::queue;
+use crate::queue::profile::Profile;
+
+pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
+    let Options { connect, config, target, .. } = options;
+    let of_target = target.as_ref().map(|t| t.profiles.clone()).unwrap_or_default();
+    let asked =
+        if connect.profile.is_empty() && connect.table.is_empty() { &of_target } else { &connect.profile };
+    let known = known_profiles(config)?;
+    let mut found: Vec<Profile> = asked
+        .iter()
+        .map(|name| match known.iter().find(|p| p.name == *name) {
+            Some(profile) => Ok(Profile { optional: false, ..profile.clone() }),
+            None => load_profile(name),
+        })
+        .collect::<Result<_, _>>()?;
+    let limits = &config.settings.limits;
+    for table in &connect.table {
+        let builtin = with_limits(queue::profile::all_builtin(), limits);
+        found.push(Profile::to_guess(table, with_limits(saved_profiles(config)?, limits), builtin));
+    }
+    if found.is_empty() {
+        found = known;
+    } else {
+        queue::profile::add_older_releases(&mut found, &known);
+    }
+    set_rescue_times(&mut found, limits)?;
+    set_zones(&mut found, limits)?;
+    if let Some(queue) = &connect.queue {
+        for profile in &mut found {
+            if profile.library.as_ref().is_some_and(|l| l.job.queue.is_some()) {
+                profile.only_queue = Some(queue.clone());
+            } else if !profile.optional && profile.name != *queue && profile.usual_name() != queue {
+                return Err(Failure::usage(format!(
+                    "--queue: the table of profile {} doesn't hold several queues",
+                    profile.name
+                )));
+            }
+        }
+        found.retain(|p| p.only_queue.is_some() || p.name == *queue || p.usual_name() == queue);
+    }
+    for (i, profile) in found.iter().enumerate() {
+        if found[..i].iter().any(|p| p.name == profile.name) {
+            return Err(Failure::usage(format!("--profile: two profiles are named {}", profile.name)));
+        }
+    }
+    Ok(found)
+}
+
+/// Reads a profile from a file that nobody else can write: its SQL runs with the rights of the connected role.
+pub(in crate::cli) fn load_profile(file: &str) -> Result<Profile, Failure> {
+    let profile = Profile::find(file)?;
+    settings::ensure_private(file.as_ref(), "its SQL would run with your rights")?;
+    Ok(profile)
+}
+
+/// The profiles in the folder `profiles` next to the configuration file.
+fn saved_profiles(config: &LoadedSettings) -> Result<Vec<Profile>, Failure> {
+    settings::profile_files(config).iter().map(|path| load_profile(&path.display().to_string())).collect()
+}
+
+/// The built-in profiles and the saved ones. A file replaces a built-in profile of the same name.
+pub(in crate::cli) fn known_profiles(config: &LoadedSettings) -> Result<Vec<Profile>, Failure> {
+    let mut known = crate::queue::profile::all_builtin();
+    for own in saved_profiles(config)? {
+        match known.iter_mut().find(|p| p.name == own.name) {
+            Some(place) => *place = own,
+            // A table goes to the first profile that fits, and a file may be older than a built-in profile.
+            None => known.insert(known.iter().take_while(|known| !known.is_newly_known).count(), own),
+        }
+    }
+    for profile in &mut known {
+        profile.optional = true;
+    }
+    Ok(known)
+}
+
+/// Profiles that may not be used at all, so that a setting that doesn't fit one is no error.
+fn with_limits(mut profiles: Vec<Profile>, limits: &[crate::model::Limits]) -> Vec<Profile> {
+    for limits in limits.chunks(1) {
+        let _ = set_rescue_times(&mut profiles, limits);
+        let _ = set_zones(&mut profiles, limits);
+    }
+    profiles
+}
+
+/// Applies `rescue_after` from the configuration file.
+fn set_rescue_times(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
+    for limits in limits {
+        let Some(seconds) = limits.rescue_after_s else { continue };
+        let of_queue = profiles.iter_mut().filter(|profile| profile.usual_name() == limits.queue);
+        let is_set: Vec<bool> = of_queue.map(|p| p.set_rescue_after(seconds.ceil() as u64)).collect();
+        if is_set.first() == Some(&false) {
+            return Err(Failure::usage(format!(
+                "limits.{}.rescue_after: this queue's leases don't end after a time that can be set; remove the key",
+                limits.queue
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Applies `zone` from the configuration file.
+fn set_zones(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
+    for limits in limits {
+        let Some(zone) = &limits.zone else { continue };
+        for profile in profiles.iter_mut().filter(|profile| profile.usual_name() == limits.queue) {
+            if !profile.configure_zone(zone) {
+                return Err(Failure::usage(format!(
+                    "limits.{}.zone: this queue's times don't depend on a zone; remove the key",
+                    limits.queue
+                )));
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,201 @@
+//! `pgwake screenshot`: draws SVG pictures from recordings.
+
+use std::fs::File;
+use std::io::{BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use serde::Deserialize;
+
+use crate::cli::{Failure, Outcome, print, print_err};
+use crate::config::create_file;
+use crate::config::keys::Key;
+use crate::recording::{self, Recording};
+use crate::text::parse_time;
+use crate::tui::state::playback::Playback;
+use crate::tui::state::{Msg, Setup, update};
+use crate::tui::{Theme, Themes, screenshot};
+
+#[derive(Debug, Args)]
+pub struct ScreenshotArgs {
+    /// A recording made with `--record`.
+    #[arg(value_name = "RECORDING", required = true, default_value = "", hide_default_value = true)]
+    #[arg(value_parser = |text: &str| Ok::<_, String>(PathBuf::from(text)))]
+    pub recording: PathBuf,
+    /// Draw the pictures that tests/recordings/pictures.toml lists, into a folder [default: screenshots].
+    #[arg(long, hide = true, conflicts_with_all = ["recording", "screen", "size", "at", "keys"])]
+    pub all: bool,
+    /// Number of the screen.
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
+    pub screen: u8,
+    /// Size in cells.
+    #[arg(long, value_name = "WxH", value_parser = parse_size, default_value = "120x36")]
+    pub size: (u16, u16),
+    /// Theme name.
+    #[arg(long, value_name = "NAME", default_value = "dark")]
+    pub theme: String,
+    /// Draw the screen this long after the beginning of the recording [default: its end].
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    pub at: Option<Duration>,
+    /// Keys to press first. "\n" is Enter.
+    #[arg(long, default_value = "")]
+    pub keys: String,
+    /// File to write [default: standard output].
+    #[arg(short, long, value_name = "FILE")]
+    pub output: Option<PathBuf>,
+}
+
+/// Parses a size such as `120x36`.
+pub fn parse_size(text: &str) -> Result<(u16, u16), String> {
+    let (width, height) =
+        text.split_once(['x', 'X']).ok_or("a size is written as WIDTHxHEIGHT, such as 120x36")?;
+    let part = |text: &str| match text.parse() {
+        Ok(n @ 1..=1000) => Ok(n),
+        _ => Err("width and height must be between 1 and 1000 cells".to_owned()),
+    };
+    Ok((part(width)?, part(height)?))
+}
+
+/// `errors` are those of the files of the user's own themes.
+pub(in crate::cli) fn run(args: &ScreenshotArgs, (themes, errors): (Themes, Vec<String>)) -> Outcome {
+    if args.all {
+        let folder = args.output.as_deref().unwrap_or(Path::new("screenshots"));
+        for (name, svg) in listed_pictures(Path::new("tests/recordings"))? {
+            let path = folder.join(name);
+            std::fs::create_dir_all(path.parent().unwrap_or(folder))?;
+            write(&path, &svg)?;
+        }
+        return Ok(());
+    }
+    let theme = themes.get(&args.theme).map_err(|e| Failure::usage(e.because_of(&errors)))?;
+    let recording = open_recording(&args.recording)?;
+    if let Some(broken) = &recording.broken {
+        print_err(format_args!("pgwake: {} is damaged: {broken}", args.recording.display()));
+    }
+    let picture = Picture {
+        keys: format!("{}{}", args.screen, args.keys.replace("\\n", "\n")),
+        size: args.size,
+        theme: args.theme.clone(),
+        at: args.at,
+    };
+    let svg = picture.draw_in(&theme, recording)?;
+    match &args.output {
+        Some(path) => write(path, &svg),
+        None => print(&svg),
+    }
+}
+
+pub struct Picture {
+    /// Keys to press first, beginning with the number of the screen.
+    pub keys: String,
+    pub size: (u16, u16),
+    pub theme: String,
+    /// Offset from the start of the recording. `None` means the end.
+    pub at: Option<Duration>,
+}
+
+impl Picture {
+    pub fn draw(&self, recording: Recording) -> Result<String, Failure> {
+        self.draw_in(&Theme::load(&self.theme).map_err(Failure::usage)?, recording)
+    }
+
+    fn draw_in(&self, theme: &Theme, recording: Recording) -> Result<String, Failure> {
+        let mut playback = playback(recording, |setup| setup)?;
+        let mut app = playback.app();
+        let at = self.at.map_or(playback.end(), |at| playback.begin() + at);
+        playback.go(&mut app, at);
+        let now = playback.now();
+        update(&mut app, Msg::Resize(self.size.0, self.size.1), now);
+        for c in self.keys.chars() {
+            let key = if c == '\n' { Key::Enter } else { Key::Char(c) };
+            // A recording has no server that could carry out the intents.
+            let _ = update(&mut app, Msg::Key(key), now);
+        }
+        let title = format!("pgwake, {}", app.clock(now.wall));
+        let buf = screenshot::screen(&mut app, self.size, now, theme);
+        Ok(screenshot::svg(&buf, theme, &title))
+    }
+}
+
+/// A picture in `pictures.toml`.
+#[derive(Deserialize)]
+struct Listed {
+    /// A `*` stands for the theme.
+    name: String,
+    recording: String,
+    #[serde(default)]
+    keys: String,
+    size: Option<String>,
+    /// `*` is every theme.
+    theme: Option<String>,
+    at: Option<String>,
+    /// Only an animation has them.
+    frames: Option<toml::Value>,
+}
+
+/// File names and contents of the still pictures that `pictures.toml` in this folder lists.
+pub fn listed_pictures(folder: &Path) -> Result<Vec<(String, String)>, Failure> {
+    #[derive(Deserialize)]
+    struct List {
+        picture: Vec<Listed>,
+    }
+    let path = folder.join("pictures.toml");
+    let failed = |why: String| Failure::failed(format!("{}: {why}", path.display()));
+    let text = crate::config::read_text(&path).map_err(|e| failed(e.to_string()))?;
+    let list: List = toml::from_str(&text).map_err(|e| failed(e.message().to_owned()))?;
+    let (themes, mut pictures) = (Themes::built_in(), Vec::new());
+    for entry in list.picture.iter().filter(|entry| entry.frames.is_none()) {
+        let wanted = entry.theme.as_deref().unwrap_or("dark");
+        for theme in themes.names().filter(|name| wanted == "*" || wanted == *name) {
+            let picture = Picture {
+                keys: entry.keys.clone(),
+                size: parse_size(entry.size.as_deref().unwrap_or("120x36")).map_err(failed)?,
+                theme: theme.to_owned(),
+                at: entry.at.as_deref().map(parse_time).transpose().map_err(failed)?,
+            };
+            let recording = open_recording(&folder.join(&entry.recording).with_extension("jsonl"))?;
+            pictures.push((format!("{}.svg", entry.name.replace('*', theme)), picture.draw(recording)?));
+        }
+    }
+    Ok(pictures)
+}
+
+/// Prepares a recording to be played, with its setup changed by `change`.
+pub(in crate::cli) fn playback(
+    mut recording: Recording,
+    change: impl FnOnce(Setup) -> Setup,
+) -> Result<Playback, Failure> {
+    if recording.events.is_empty() {
+        return Err(Failure::failed("the recording contains no events"));
+    }
+    recording.upgrade();
+    let setup: Setup = serde_json::from_value(recording.about).unwrap_or_default();
+    Ok(Playback::new(change(setup), recording.events))
+}
+
+pub(in crate::cli) fn open_recording(path: &Path) -> Result<Recording, Failure> {
+    let failed = |e: recording::RecordError| Failure::failed(format!("{}: {e}", path.display()));
+    let file = File::open(path).map_err(|e| failed(e.into()))?;
+    recording::read(BufReader::new(file)).map_err(failed)
+}
+
+fn write(path: &Path, svg: &str) -> Outcome {
+    // Like recordings, screenshots are readable only by their owner.
+    create_file(path, 0o600, true)
+        .and_then(|mut file| file.write_all(svg.as_bytes()))
+        .map_err(|e| Failure::failed(format!("can't write {}: {e}", path.display())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_two_numbers() {
+        assert_eq!(parse_size("80x24"), Ok((80, 24)));
+        for bad in ["80", "0x5", "80x", "9999x9999"] {
+            assert!(parse_size(bad).is_err(), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! `pgwake tour`: replays a real incident from an embedded recording, with a caption for each step.
+
+use std::time::{Duration, Instant};
+
+use super::event_loop::Appearance;
+use super::player::{Player, Step};
+use super::replay;
+use crate::cli::{Connect, Outcome};
+use crate::recording;
+
+const RECORDING: &[u8] = include_bytes!("tour.jsonl");
+
+const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> Step {
+    Step { from: Duration::from_secs(from), until: Duration::from_secs(until), keys, text }
+}
+
+/// The last step comes a minute after the fix, because the claim success rate looks back that far.
+const STEPS: &[Step] = &[
+    step(10, 16, "1", "Producers add jobs, and workers run them. The queue is healthy."),
+    step(17, 26, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
+    step(28, 33, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
+    step(33, 39, "5K", "K ends it. pgwake says what will happen, and asks first."),
+    step(55, 61, "1", "The session is gone, and the workers take the waiting jobs."),
+    step(120, 127, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
+];
+
+pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {
+    let recording = recording::read(RECORDING)?;
+    replay::play(connect, Player::new(recording, STEPS, Instant::now())?, appearance)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::diagnosis::Level;
+    use crate::tui::{Theme, screenshot};
+
+    #[test]
+    fn the_tour_begins_and_ends_without_a_warning_on_the_screen() {
+        for step in [&STEPS[0], &STEPS[STEPS.len() - 1]] {
+            let mut player =
+                Player::new(recording::read(RECORDING).unwrap(), STEPS, Instant::now()).unwrap();
+            let mut app = player.playback.app();
+            player.control(&crate::model::Intent::Play(crate::model::Play::PauseOrGoOn)).unwrap();
+            for second in step.from.as_secs()..step.until.as_secs() {
+                player.jump(player.playback.begin() + Duration::from_secs(second));
+                let now = player.sync(&mut app);
+                assert_eq!(app.playing().unwrap().caption, Some(step.text));
+                assert_eq!(app.diagnosis(now).level, Level::Ok, "at {second} s: {:?}", app.diagnosis(now));
+                // Status line, tabs, verdict and vital signs. The list of events below tells of the incident.
+                let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
+                let top: String = screen.content().iter().take(4 * 100).map(|cell| cell.symbol()).collect();
+                assert!(top.contains("✔ claim") && !top.contains(['▲', '✖']), "at {second} s: {top}");
+            }
+        }
+    }
+}
