@@ -19,6 +19,8 @@ pub struct Failure {
     pub(super) is_wrong_place: bool,
     /// Whether the server wants a password, or another one.
     pub(super) wants_password: bool,
+    /// Whether the server is full or starting up.
+    pub(super) is_server_busy: bool,
     /// What to try.
     pub(super) notes: Vec<String>,
 }
@@ -49,6 +51,7 @@ impl Failure {
             no_queue_in: None,
             is_wrong_place: false,
             wants_password: false,
+            is_server_busy: false,
             notes: Vec::new(),
         }
     }
@@ -57,7 +60,8 @@ impl Failure {
     pub(super) fn of_opening(error: QueueError, conninfo: &Conninfo) -> Self {
         let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
         let wants_password = matches!(&error, QueueError::Pg(error) if error.is_about_the_password());
-        Self { no_queue_in, wants_password, ..Self::failed(error) }
+        let is_server_busy = matches!(&error, QueueError::Pg(error) if error.is_server_busy());
+        Self { no_queue_in, wants_password, is_server_busy, ..Self::failed(error) }
     }
 
     /// The reason and its notes on one line.

@@ -9,6 +9,7 @@ use tokio::runtime::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{sleep, timeout};
 
+use super::{Failure, Outcome};
 use crate::tui::terminal;
 
 /// How long sessions may take to close before the program is suspended.
@@ -45,6 +46,18 @@ impl QuitSignals {
             () = wait_for(&mut self.int) => "SIGINT",
         }
     }
+}
+
+/// Runs a command that has no end of its own. A signal ends it in order, with the exit code that a shell would report.
+pub(super) async fn until_quit(command: impl Future<Output = Outcome>) -> Outcome {
+    let mut signals = QuitSignals::new()?;
+    let code = tokio::select! {
+        outcome = command => return outcome,
+        () = wait_for(&mut signals.hup) => 129,
+        () = wait_for(&mut signals.int) => 130,
+        _ = signals.term.recv() => 143,
+    };
+    Err(Failure::already_reported(code))
 }
 
 pub(super) struct Signals {

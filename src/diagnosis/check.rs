@@ -4,11 +4,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use super::Tracker;
 use super::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
 use super::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use super::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use super::range::Range;
-use super::tracker::Tracker;
 use crate::model::{Clients, Quality, Reading, Sample, Trouble, describe_unlisted};
 use crate::text::without_secrets;
 

@@ -1,15 +1,20 @@
 //! What is known about the databases of a fleet, and the rows that it makes.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::finding::Level;
 use super::findings::is_of_all_databases;
 use super::queue_row::{self, QueueRow, RowKind, verdict};
-use super::tracker::Tracker;
+use super::watch::Watch;
 use crate::config::Thresholds;
-use crate::model::{FleetEvent, Member, MemberKind, Outage, OutageKind, Unlisted, Visit};
+use crate::model::{
+    ErrorDetails, FleetEvent, Link, Member, MemberKind, Outage, OutageKind, Unlisted, Visit,
+};
 use crate::text::{age, count, counted};
+
+const NO_QUEUE: &str = "no job queue";
 
 #[derive(Debug)]
 pub struct Fleet {
@@ -22,14 +27,16 @@ pub struct Fleet {
 #[derive(Debug)]
 pub(crate) struct Database {
     pub member: Member,
-    /// The last look that found queues. It stays during an outage.
-    pub visit: Option<Visit>,
-    pub tracker: Tracker,
+    /// Whether its last answer had queues. That stays during an outage.
+    has_queues: bool,
+    /// Whether another look follows soon.
+    looks_again: bool,
+    pub watch: Watch,
     pub down: Option<Down>,
     /// When it last answered (monotonic).
     answered_at: Option<Duration>,
     unlisted: Unlisted,
-    /// The rows of `visit`, as of its time.
+    /// The rows of the last look, as of its time.
     rows: Vec<QueueRow>,
 }
 
@@ -68,8 +75,8 @@ impl Fleet {
     pub fn add(&mut self, name: &str, event: FleetEvent, mono: Duration) {
         match event {
             FleetEvent::Joined(member) => {
-                let tracker = Tracker::brief(self.thresholds, self.fallback_s);
-                self.databases.insert(name.to_owned(), Database::new(member, tracker));
+                let watch = Watch::in_fleet(self.thresholds, self.fallback_s);
+                self.databases.insert(name.to_owned(), Database::new(member, watch));
             }
             FleetEvent::Left => drop(self.databases.remove(name)),
             event => {
@@ -90,8 +97,7 @@ impl Fleet {
 
     /// Whether every member has a verdict or a reason, and none is about to get its second look.
     pub(crate) fn is_settled(&self, mono: Duration) -> bool {
-        let looks_again =
-            |it: &Database| it.down.is_none() && it.visit.as_ref().is_some_and(|it| it.looks_again);
+        let looks_again = |it: &Database| it.down.is_none() && it.looks_again;
         // A server that's out of reach is the reason for all its members.
         let is_unknown = |row: &QueueRow| row.verdict.name == "connecting";
         !self.databases().any(looks_again)
@@ -145,9 +151,18 @@ impl FleetView {
 }
 
 impl Database {
-    fn new(member: Member, tracker: Tracker) -> Self {
+    fn new(member: Member, watch: Watch) -> Self {
         let (unlisted, rows) = (Unlisted::default(), Vec::new());
-        Self { member, visit: None, tracker, down: None, answered_at: None, unlisted, rows }
+        Self {
+            member,
+            has_queues: false,
+            looks_again: false,
+            watch,
+            down: None,
+            answered_at: None,
+            unlisted,
+            rows,
+        }
     }
 
     fn add(&mut self, event: FleetEvent, mono: Duration) {
@@ -155,37 +170,52 @@ impl Database {
             FleetEvent::Failed(outage) => {
                 let since = self.down.as_ref().map_or(mono, |down| down.since);
                 let retry_at = outage.retry_in.map(|pause| mono + pause);
+                self.watch.add_link(Link::Down(ErrorDetails::new(None, &outage.reason)), mono);
                 self.down = Some(Down { outage, since, retry_at });
                 return;
             }
-            FleetEvent::Read(visit) => self.add_visit(*visit),
-            FleetEvent::NoQueue => (self.visit, self.rows) = (None, Vec::new()),
+            FleetEvent::Read(visit) => self.add_visit(*visit, mono),
+            FleetEvent::NoQueue => {
+                self.watch.add_link(Link::Down(ErrorDetails::new(None, NO_QUEUE)), mono);
+                self.has_queues = false;
+                self.looks_again = false;
+                self.rows.clear();
+            }
             FleetEvent::Listed(unlisted) => self.unlisted = unlisted,
             FleetEvent::Joined(_) | FleetEvent::Left => {}
         }
         (self.down, self.answered_at) = (None, Some(mono));
     }
 
-    fn add_visit(&mut self, mut visit: Visit) {
-        self.tracker.keep_only(&visit.server.queues);
-        self.tracker.set_backlogs(std::mem::take(&mut visit.backlogs));
+    fn add_visit(&mut self, visit: Visit, mono: Duration) {
+        self.watch.add_link(Link::Up(Box::new(visit.server.clone())), mono);
+        // A visit reads the jobs by type only where some wait.
+        for queue in &mut self.watch.queues {
+            queue.backlog = None;
+        }
+        for backlog in visit.backlogs {
+            self.watch.add_backlog(backlog, mono);
+        }
+        for sample in visit.samples {
+            self.watch.add_sample(Arc::new(sample), mono);
+        }
         let mut rows = Vec::new();
-        for sample in &visit.samples {
-            self.tracker.observe(sample, None);
-            let row = self.tracker.with_inputs(sample, |inputs| QueueRow::of_queue(&sample.queue, inputs));
+        for sample in self.watch.newest() {
+            let row = self.watch.with_inputs(sample, |inputs| QueueRow::of_queue(&sample.queue, inputs));
             let is_guessed = visit.server.queues.iter().any(|it| it.name == sample.queue && it.is_guessed);
             let guessed = if is_guessed { " (guessed)" } else { "" };
             rows.push(QueueRow { name: format!("{} / {}{guessed}", self.member.name, row.name), ..row });
         }
         let of_server =
-            |sample| self.tracker.with_inputs(sample, |it| QueueRow::of_server(&self.member.name, it));
-        rows.extend(visit.samples.first().and_then(of_server));
+            |sample| self.watch.with_inputs(sample, |it| QueueRow::of_server(&self.member.name, it));
+        rows.extend(self.watch.newest().next().and_then(of_server));
         if !visit.left_out.is_empty() {
             let why = visit.left_out.join(" · ");
             rows.push(self.row(RowKind::Database, "left-out", "some queues aren't read", &why));
         }
         self.rows = rows.into_iter().map(|row| self.own(row)).collect();
-        self.visit = Some(visit);
+        self.has_queues = true;
+        self.looks_again = visit.looks_again;
     }
 
     fn own(&self, row: QueueRow) -> QueueRow {
@@ -207,7 +237,7 @@ impl Database {
         match self.member.kind {
             MemberKind::Named => true,
             MemberKind::List => false,
-            MemberKind::Listed(_) => self.visit.is_some() || self.down.is_some() || self.is_awaited(),
+            MemberKind::Listed(_) => self.has_queues || self.down.is_some() || self.is_awaited(),
         }
     }
 
@@ -216,14 +246,21 @@ impl Database {
     }
 
     fn is_stale(&self, mono: Duration) -> bool {
-        let sample = self.visit.as_ref().and_then(|visit| visit.samples.first());
-        let longest_s = sample.map(|sample| self.tracker.facts(sample).longest_pause_s());
-        longest_s.zip(self.age_s(mono)).is_some_and(|(longest_s, age_s)| age_s > longest_s)
+        self.has_queues && self.watch.fresh(mono).next().is_none()
     }
 
-    /// The last look, if it still describes the database.
-    pub(crate) fn current_visit(&self, mono: Duration) -> Option<&Visit> {
-        self.visit.as_ref().filter(|_| self.down.is_none() && !self.is_stale(mono))
+    /// The watch, if its last look still describes the database.
+    pub(crate) fn current(&self, mono: Duration) -> Option<&Watch> {
+        self.watch.is_up(mono).then_some(&self.watch)
+    }
+
+    /// Why the last look read no queue, if it should have.
+    pub(crate) fn failure(&self) -> Option<&str> {
+        if let Some(down) = &self.down {
+            return Some(&down.outage.reason);
+        }
+        (self.member.kind == MemberKind::Named && !self.has_queues && !self.is_awaited())
+            .then_some(NO_QUEUE)
     }
 
     fn rows(&self, mono: Duration) -> Vec<QueueRow> {
@@ -240,9 +277,9 @@ impl Database {
                     "the server has more databases than a list may have; choose some with --fleet=PATTERN";
                 vec![self.row(RowKind::Database, "left-out", "the list is cut", why)]
             }
-            (None, MemberKind::Named) if self.visit.is_none() => {
+            (None, MemberKind::Named) if !self.has_queues => {
                 let why = format!("to see what it has instead, run: pgwake status @{}", self.member.name);
-                vec![self.row(RowKind::Outage(OutageKind::Database), "no-queue", "no job queue", &why)]
+                vec![self.row(RowKind::Outage(OutageKind::Database), "no-queue", NO_QUEUE, &why)]
             }
             _ => self.rows.clone(),
         };
@@ -286,7 +323,7 @@ fn rows_of_server(server: &str, databases: &[&Database], mono: Duration) -> Vec<
     let crowded: Vec<&Database> = databases.iter().copied().filter(|it| is_crowded(it)).collect();
     let rest = databases.iter().filter(|it| !is_lost(it) && !is_crowded(it)).flat_map(|it| it.rows(mono));
     let (of_server, mut rows): (Vec<_>, Vec<_>) = rest.partition(|row| row.kind == RowKind::Server);
-    let readable = databases.iter().filter(|it| it.visit.is_some() && it.down.is_none()).count();
+    let readable = databases.iter().filter(|it| it.has_queues && it.down.is_none()).count();
     rows.extend(merge_findings(server, of_server, readable));
     rows.extend(shared_outage_row(server, &lost, mono));
     match crowded.as_slice() {

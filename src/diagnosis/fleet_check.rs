@@ -18,9 +18,9 @@ pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, S
     let view = fleet.view(mono);
     let (mut problems, mut unseen, mut servers) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for database in fleet.databases() {
-        let Some(visit) = database.current_visit(mono) else { continue };
+        let Some(watch) = database.current(mono) else { continue };
         let with_server = servers.insert(&database.member.server);
-        let (found, _) = find_problems(&visit.samples, &database.tracker, ranges, with_server);
+        let (found, _) = find_problems(&watch.samples(), watch, ranges, with_server);
         let name = &database.member.name;
         problems.extend(found.all.into_iter().map(|(level, text)| (level, format!("{name} / {text}"))));
         unseen.extend(found.unseen);

@@ -25,7 +25,7 @@ pub mod runbook;
 pub mod series;
 mod since;
 mod standstill;
-mod tracker;
+mod watch;
 pub mod why_job_waits;
 
 pub use alerts::{Change, Phase, QueueAlerts, State};
@@ -39,4 +39,8 @@ pub use fleet::{Fleet, FleetView};
 pub(crate) use memo::Memo;
 pub use range::Range;
 pub use since::Since;
-pub use tracker::Tracker;
+pub(crate) use watch::WorkerTotals;
+pub use watch::{QueueWatch, Watch};
+
+/// The earlier name of [`Watch`].
+pub type Tracker = Watch;

@@ -141,7 +141,6 @@ fn row_json(row: &QueueRow) -> Value {
 }
 
 fn target_json(database: &Database, mono: Duration) -> Value {
-    let visit = database.current_visit(mono);
     let member = &database.member;
     json!({
         "target": member.name,
@@ -150,6 +149,6 @@ fn target_json(database: &Database, mono: Duration) -> Value {
         "each_database": member.kind == MemberKind::List,
         "error": database.down.as_ref().map(|down| &down.outage.detail),
         "age_seconds": database.age_s(mono),
-        "status": visit.map(|it| super::status(&it.server, &it.samples, &database.tracker)),
+        "status": database.current(mono).and_then(|watch| Some(super::status(watch.server.as_ref()?, &watch.samples(), watch))),
     })
 }

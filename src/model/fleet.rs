@@ -98,10 +98,3 @@ pub enum FleetEvent {
 pub(crate) trait FleetSink {
     fn emit(&self, name: &str, event: FleetEvent);
 }
-
-impl<A: FleetSink, B: FleetSink> FleetSink for (&A, &B) {
-    fn emit(&self, name: &str, event: FleetEvent) {
-        self.0.emit(name, event.clone());
-        self.1.emit(name, event);
-    }
-}

@@ -28,6 +28,8 @@ pub mod sqlstate {
     pub const INVALID_AUTHORIZATION: &str = "28000";
     pub const INVALID_CATALOG: &str = "3D000";
     pub const SERIALIZATION_FAILURE: &str = "40001";
+    pub(crate) const TOO_MANY_CONNECTIONS: &str = "53300";
+    pub(crate) const CANNOT_CONNECT_NOW: &str = "57P03";
     pub const DEADLOCK: &str = "40P01";
     /// Also raised when the result types of a prepared statement have changed.
     pub const FEATURE_NOT_SUPPORTED: &str = "0A000";
@@ -89,6 +91,11 @@ impl Error {
     pub(crate) fn is_about_the_password(&self) -> bool {
         matches!(self, Self::Connect { needs_password: true, .. })
             || self.details().sqlstate.as_deref() == Some(sqlstate::INVALID_PASSWORD)
+    }
+
+    /// Whether the server is there, but full or starting up.
+    pub(crate) fn is_server_busy(&self) -> bool {
+        matches!(self.sqlstate(), Some(sqlstate::TOO_MANY_CONNECTIONS | sqlstate::CANNOT_CONNECT_NOW))
     }
 
     pub fn details(&self) -> ErrorDetails {

@@ -37,13 +37,21 @@ pub struct ListenConfig {
 impl ListenConfig {
     /// Fails for a channel name that PostgreSQL would truncate or reject. With a heartbeat every 4 s and a 4 s
     /// deadline, a dead connection is detected within 10 s.
-    pub fn new(conninfo: Conninfo, mut channels: Vec<String>) -> Result<Self, String> {
-        let mut once = BTreeSet::new();
-        channels.retain(|c| once.insert(c.clone()));
+    pub fn new(conninfo: Conninfo, channels: Vec<String>) -> Result<Self, String> {
         if let Some(problem) = channels.iter().find_map(|channel| channel_problem(channel)) {
             return Err(problem);
         }
-        Ok(Self { conninfo, channels, heartbeat: Duration::from_secs(4), deadline: Duration::from_secs(4) })
+        Ok(Self::of_valid(conninfo, &channels))
+    }
+
+    /// Leaves out the channels whose names are invalid.
+    pub(crate) fn of_valid(conninfo: Conninfo, channels: &[String]) -> Self {
+        Self {
+            conninfo,
+            channels: usable(channels),
+            heartbeat: Duration::from_secs(4),
+            deadline: Duration::from_secs(4),
+        }
     }
 }
 

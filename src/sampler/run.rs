@@ -5,21 +5,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
-use futures_util::future::join_all;
 use tokio::join;
 use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
-use super::activity::{ActivityWatch, Context};
 use super::attention::{Attention, Shown};
-use super::fast::{Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
+use super::passes::{Batch, Extent, Passes, Site};
 use super::queue_changes::describe_changes;
 use super::setup::Setup;
-use super::slow::read_for_findings;
 use super::standby::Lag;
-use super::survey::{Census, Surveys};
+use super::survey::Surveys;
 use crate::config::Sampling;
 use crate::model::{
     Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
@@ -59,11 +56,7 @@ pub struct Sampler {
     channels: watch::Sender<Vec<String>>,
     /// `None` without a dashboard.
     attention: Option<Attention>,
-    histories: Histories,
-    census: Census,
-    activity: ActivityWatch,
-    rewinds: Rewinds,
-    passes: u64,
+    passes: Passes,
     /// The pass in which the queues were last opened or checked.
     checked_in_pass: u64,
     check_rests_until: Instant,
@@ -85,11 +78,7 @@ impl Sampler {
             channels: watch::Sender::new(queue::channels(&open.known.queues)),
             attention: None,
             open,
-            histories: Histories::default(),
-            census: Census::default(),
-            activity: ActivityWatch::default(),
-            rewinds: Rewinds::default(),
-            passes: 0,
+            passes: Passes::default(),
             checked_in_pass: 0,
             check_rests_until: Instant::now(),
             successful: 0,
@@ -97,6 +86,10 @@ impl Sampler {
             outage: None,
             recent_ms: [0.0; 3],
         })
+    }
+
+    pub(crate) fn setup(&self) -> &Setup {
+        &self.setup
     }
 
     pub fn server(&self) -> &Server {
@@ -150,7 +143,7 @@ impl Sampler {
 
     /// For a slow sampler, whose lists need to know where the jobs of a large table are.
     pub(crate) fn surveys(&self) -> Surveys {
-        self.census.surveys.clone()
+        self.passes.census.surveys.clone()
     }
 
     fn shown(&self) -> Option<Shown> {
@@ -158,7 +151,7 @@ impl Sampler {
     }
 
     /// Fails with [`Error::Changed`] if a queue has come or gone. Call it between passes. It asks only every few seconds.
-    pub(crate) async fn ensure_same_tables(&mut self) -> Result<(), Error> {
+    async fn ensure_same_tables(&mut self) -> Result<(), Error> {
         self.open.ensure_same_tables(false).await
     }
 
@@ -176,13 +169,13 @@ impl Sampler {
 
     /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
-        self.passes += 1;
+        self.passes.number += 1;
         let began = Instant::now();
         let queues = self.open.known.queues.clone();
         let has_unseen = self.shown().is_some_and(|shown| shown.queue.is_some());
         let (mut samples, mut took) = (Vec::with_capacity(queues.len()), 0.0);
         for (at, batch) in queues.chunks(BATCH).enumerate() {
-            let is_due = has_unseen || self.passes.is_multiple_of(READ_ONLY_CHECK_EVERY);
+            let is_due = has_unseen || self.passes.number.is_multiple_of(READ_ONLY_CHECK_EVERY);
             let read = self.read_batch(batch, Round::All { checks_access: at == 0 && is_due }).await?;
             took += read.first().map_or(0.0, |s| s.cost.pass_ms);
             samples.extend(read);
@@ -197,15 +190,15 @@ impl Sampler {
             effective = effective.max((PER_UNSEEN_QUEUE * queues).clamp(UNSEEN_EVERY.0, UNSEEN_EVERY.1));
         }
         self.complete(&mut samples, took, effective);
-        if self.passes > 1 && samples.iter().any(is_missing) {
+        if self.passes.number > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(true).await?;
         }
         let rests = Instant::now() < self.check_rests_until && !self.open.is_catalog_new;
-        if self.passes >= self.checked_in_pass + self.passes_between_checks() && !rests {
-            self.checked_in_pass = self.passes;
+        if self.passes.number >= self.checked_in_pass + self.passes_between_checks() && !rests {
+            self.checked_in_pass = self.passes.number;
             let began = Instant::now();
             self.open.ensure_same_queues().await?;
-            if self.census.surveys.are_running() {
+            if self.passes.census.surveys.are_running() {
                 self.check_rests_until = began + (began.elapsed() * CHECK_SHARE).min(LONGEST_CHECK_REST);
             }
         }
@@ -220,27 +213,16 @@ impl Sampler {
         CATALOG_CHECK_EVERY * for_size * if self.open.is_settled() { SETTLED_FACTOR } else { 1 }
     }
 
-    /// Reads the figures by job type that findings need, for the queues in which jobs wait. It costs much less than a
-    /// pass of the slow sampler.
-    pub(crate) async fn read_waiting(&self, samples: &[Sample]) -> Vec<Backlog> {
-        let waits = |sample: &Sample| !matches!(sample.vitals.oldest_ready.current(), Some(None));
-        let waiting: Vec<_> =
-            self.open.known.queues.iter().zip(samples).filter(|(_, s)| waits(s)).collect();
-        let (session, sampling) = (&self.open.session, &self.setup.sampling);
-        let mut backlogs = Vec::new();
-        for batch in waiting.chunks(BATCH) {
-            let reads = batch
-                .iter()
-                .map(|(queue, sample)| read_for_findings(session, queue, sample, sampling, &self.census));
-            backlogs.extend(join_all(reads).await);
-        }
-        backlogs
+    /// Reads the figures by job type that findings need, for the queues in which jobs wait.
+    pub(super) async fn read_waiting(&self, samples: &[Sample]) -> Vec<Backlog> {
+        let site = Site { session: &self.open.session, known: &self.open.known, setup: &self.setup };
+        self.passes.read_waiting(site, samples, 0.0).await
     }
 
     /// Rebuilds the last hour of the queue with this name.
     pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
         let queue = self.open.known.queues.iter().find(|queue| queue.name() == name)?;
-        Some(read_last_hour(&self.open.session, &self.census.surveys.queue(queue)).await)
+        Some(read_last_hour(&self.open.session, &self.passes.census.surveys.queue(queue)).await)
     }
 
     /// What people did in the last hour. `None` if the database has no audit table that this role may read.
@@ -251,54 +233,26 @@ impl Sampler {
     }
 
     async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
-        let (sampling, thresholds, shown) = (self.setup.sampling, self.setup.thresholds, self.shown());
-        let deadline = pass_deadline(queues.len(), sampling.probe_timeout);
-        let surveys = self.surveys();
-        let is_one_of_many = self.open.known.queues.len() > BATCH;
-        let pass = Pass {
-            sampling: &sampling,
-            thresholds: &thresholds,
-            surveys: &surveys,
-            number: self.passes,
-            is_one_of_many,
+        let shown = self.shown();
+        let extent = Extent {
             checks_history: round != Round::Shown,
             first_leases: shown.as_ref().and_then(Shown::first_leases),
+            is_unseen: round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some()),
             shared: None,
         };
+        let site = Site { session: &self.open.session, known: &self.open.known, setup: &self.setup };
         let checks_access = round == Round::All { checks_access: true };
-        let run = async {
-            join!(
-                // boxed, as the future is too large for the stack of a debug build
-                Box::pin(run_pass(
-                    &self.open.session,
-                    queues,
-                    &mut self.histories,
-                    &mut self.rewinds,
-                    pass
-                )),
-                async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } },
-            )
-        };
-        let (pass, access) = timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))?;
-        let (mut samples, in_recovery) = pass?;
-        self.open.ensure_same_role(in_recovery)?;
+        let access =
+            async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } };
+        let batch = self.passes.read_batch(site, queues, extent);
+        let deadline = pass_deadline(queues.len(), self.setup.sampling.probe_timeout);
+        let both = timeout(deadline, async { join!(batch, access) });
+        let (batch, access) = both.await.map_err(|_| Error::Deadline(deadline))?;
+        let Batch { samples, is_standby } = batch?;
+        self.open.ensure_same_role(is_standby)?;
         access?;
-        let (session, limits) = (&self.open.session, &self.setup.limits);
-        let is_unseen = round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some());
-        let context = Context {
-            session,
-            sampling: &sampling,
-            limits,
-            is_standby: in_recovery,
-            is_one_of_many,
-            is_unseen,
-        };
-        let queues: Vec<Queue> = queues.iter().map(|queue| surveys.queue(queue)).collect();
-        let complete = Box::pin(self.activity.complete(context, &queues, &mut samples));
-        timeout(deadline, complete).await.map_err(|_| Error::Deadline(deadline))?;
         if let Some(attention) = &self.attention {
             attention.note(&samples);
-            note_dead_holders(&mut self.histories, &samples, &thresholds);
         }
         Ok(samples)
     }
@@ -306,7 +260,6 @@ impl Sampler {
     /// Fills in what only the sampler knows: the cost of the whole pass, and the state of the connection.
     fn complete(&self, samples: &mut [Sample], took_ms: f64, effective: Duration) {
         for sample in samples {
-            sample.evidence.read_only = self.open.known.is_read_only(sample.taken_at);
             sample.cost.pass_ms = took_ms;
             sample.cost.effective_ms = millis(effective);
             // Workers couldn't report during the outage, so don't show them as dead yet.
@@ -334,12 +287,22 @@ impl Sampler {
     /// Samples until stopped, and reconnects whenever the session is lost. `intervals` delivers the user's changes to
     /// the sampling interval.
     pub async fn run(
+        self,
+        sink: Arc<dyn Sink>,
+        intervals: watch::Receiver<Duration>,
+        stop: watch::Receiver<bool>,
+    ) {
+        self.announce(sink.as_ref());
+        Box::pin(self.keep_sampling(sink, intervals, stop)).await;
+    }
+
+    /// Does what [`Sampler::run`] does, for a sink that knows the server already.
+    pub(super) async fn keep_sampling(
         mut self,
         sink: Arc<dyn Sink>,
         mut intervals: watch::Receiver<Duration>,
         mut stop: watch::Receiver<bool>,
     ) {
-        self.announce(sink.as_ref());
         let mut backoff = Backoff::default();
         loop {
             let before = self.successful;
@@ -378,15 +341,15 @@ impl Sampler {
             if old.is_guessed
                 || !after.iter().any(|new| new.name == old.name && new.relation == old.relation)
             {
-                self.histories.remove(&old.name);
-                self.rewinds.clients.forget(&old.name);
-                self.activity.forget(&old.name);
+                self.passes.histories.remove(&old.name);
+                self.passes.rewinds.clients.forget(&old.name);
+                self.passes.activity.forget(&old.name);
             }
         }
-        self.rewinds.lag = Lag::default();
-        self.census.surveys.forget_queues();
+        self.passes.rewinds.lag = Lag::default();
+        self.passes.census.surveys.forget_queues();
         self.attention.iter().for_each(Attention::forget_queues);
-        self.activity.forget_plans();
+        self.passes.activity.forget_plans();
         let channels = queue::channels(&self.open.known.queues);
         if *self.channels.borrow() != channels {
             self.channels.send_replace(channels);
@@ -399,7 +362,7 @@ impl Sampler {
         self.reopen().await?;
         self.is_lost = false;
         // A second disconnect soon after the first belongs to the same outage.
-        let samples = self.histories.values().filter_map(|history| history.last.as_ref());
+        let samples = self.passes.histories.values().filter_map(|history| history.last.as_ref());
         let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
         self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
@@ -409,7 +372,7 @@ impl Sampler {
         Ok(())
     }
 
-    fn announce(&self, sink: &dyn Sink) {
+    pub(super) fn announce(&self, sink: &dyn Sink) {
         sink.emit(Event::Link(Link::Up(Box::new(self.open.known.server.clone()))));
         for text in self.left_out() {
             sink.emit(Event::Note(Note { warn: true, text }));
@@ -438,7 +401,7 @@ impl Sampler {
                     (samples, pause.unwrap_or(self.setup.sampling.interval))
                 }
             };
-            for text in self.rewinds.notes.drain(..) {
+            for text in self.passes.rewinds.notes.drain(..) {
                 sink.emit(Event::Note(Note { warn: true, text }));
             }
             let rhythm = Rhythm {
@@ -514,7 +477,7 @@ impl Sampler {
         if queues.is_empty() {
             return Ok(Vec::new());
         }
-        self.passes += 1;
+        self.passes.number += 1;
         let samples = match self.read_batch(queues, Round::Shown).await {
             Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Vec::new(),
             samples => samples?,

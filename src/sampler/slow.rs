@@ -44,7 +44,7 @@ const MAX_FAILED: i64 = 1_000;
 /// Maximum number of done jobs whose timings are read.
 const MAX_DONE: i64 = 1_000;
 /// How often jobs are counted by type, unless that would use more than 1/[`COUNT_SHARE`] of the time.
-const COUNT_EVERY: Duration = Duration::from_secs(2);
+pub(super) const COUNT_EVERY: Duration = Duration::from_secs(2);
 const COUNT_SHARE: u32 = 200;
 /// The share of `sampling.budget` that full passes get while the fast pass has to read pages.
 const LARGE_TABLE_SHARE: f64 = 0.05;
@@ -122,7 +122,9 @@ impl SlowSampler {
         mut asks: mpsc::Receiver<Intent>,
         mut stop: watch::Receiver<bool>,
     ) {
-        let (mut next, mut full_at) = (Instant::now(), Instant::now());
+        let mut next = Instant::now();
+        let mut full_at = next;
+        let count_every = COUNT_EVERY.max(self.setup.sampling.interval / 2);
         let (mut asking, mut shown) = (true, self.attention.shown.subscribe());
         let mut shown_queue = shown.borrow().queue.clone();
         self.is_lasting = true;
@@ -157,7 +159,7 @@ impl SlowSampler {
                         let failed = RETRY_AFTER.min(self.setup.sampling.slow_interval);
                         full_at = now + first.map_or(failed, |b| Duration::from_millis(b.interval_ms));
                     }
-                    next = full_at.min(now + COUNT_EVERY.max(self.counting_rest));
+                    next = full_at.min(now + count_every.max(self.counting_rest));
                     for backlog in read.unwrap_or_default() {
                         sink.emit(Event::Backlog(Box::new(backlog)));
                     }
@@ -180,7 +182,7 @@ impl SlowSampler {
     }
 
     /// Counts the jobs by type, and reads the other figures only if `is_full`.
-    async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
+    pub(super) async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
         self.drop_if_tables_changed(false).await;
         if is_full && self.opened_at.elapsed() > REOPEN_AFTER {

@@ -18,6 +18,7 @@ use super::handler::{JobHandler, configured_queues};
 use super::options::settings;
 use super::screen::event_loop::{self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions};
 use super::screen::source::{Live, Source};
+use super::watch::Waits;
 use super::{Connect, Failure, Options, Outcome, print_err, runtime};
 use crate::config;
 use crate::diagnosis::FleetView;
@@ -125,7 +126,7 @@ pub(super) fn prepare(
         worker: found.settings.worker,
         demo: None,
         watch: args.record.is_some(),
-        options: Some(connect.clone()),
+        options: Some(options.clone()),
     };
     Ok(Prepared { setup, network })
 }
@@ -150,7 +151,7 @@ pub(super) fn run_dashboard(
     // Install the panic hook before any other thread starts, so that no panic message is printed over the screen.
     crate::tui::terminal::watch_panics();
     // If the first connection fails, the error is printed instead of a screen.
-    show(setup, options, Opened::connect(network, events)?, record, None).map(drop)
+    show(setup, options, Opened::connect(network, Waits::WhileBusy, events)?, record, None).map(drop)
 }
 
 /// The table of the fleet that a dashboard was opened from.

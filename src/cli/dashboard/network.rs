@@ -12,18 +12,17 @@ use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use crate::cli::handler::{HandlerSource, JobHandler};
-use crate::cli::options::settings;
 use crate::cli::runtime::end_runtime;
 use crate::cli::screen::event_loop::SuspendRequest;
-use crate::cli::{Connect, Failure, first_contact, open_sampler, runtime};
+use crate::cli::watch::{Start, Started, Waits};
+use crate::cli::{Failure, Options, first_contact, runtime};
 use crate::config;
 use crate::demo::Demo;
 use crate::model::{Audited, Event, Sink};
 use crate::operations::{Operator, audit_path};
-use crate::postgres::{ListenConfig, Listener};
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
-use crate::sampler::{self, EventBuffer, Sampler, SlowSampler};
+use crate::sampler::{self, Controls, EventBuffer, Runner};
 use crate::worker;
 
 /// How long the network thread may take to shut down. Running jobs finish or are given back in this time.
@@ -37,13 +36,12 @@ pub(in crate::cli) struct Network {
     /// Collect the workers' steps all the time, not only while the screen that shows them is open.
     pub watch: bool,
     /// The user's options, with which the configuration file and the folder of profiles are found. `None` in the demo.
-    pub options: Option<Connect>,
+    pub options: Option<Options>,
 }
 
 /// The first connection's sessions, and the tables that were recognized if there was no known queue.
 struct Connected {
-    sampler: Sampler,
-    listener: Listener,
+    watcher: Runner,
     profiles: watch::Sender<Vec<Profile>>,
     recognized: Option<Vec<Draft>>,
 }
@@ -69,9 +67,13 @@ impl Drop for Detached {
 
 impl Opened {
     /// Blocks until the queues are open.
-    pub(in crate::cli) fn connect(mut network: Network, events: Arc<EventBuffer>) -> Result<Self, Failure> {
+    pub(in crate::cli) fn connect(
+        network: Network,
+        waits: Waits,
+        events: Arc<EventBuffer>,
+    ) -> Result<Self, Failure> {
         let (runtime, sink): (_, Arc<dyn Sink>) = (runtime()?, events.clone());
-        let connected = runtime.block_on(Box::pin(connect(&mut network, &sink)));
+        let connected = runtime.block_on(Box::pin(connect(&network, waits, sink)));
         let runtime = Detached(Some(runtime));
         Ok(Self { events, network, connected: connected?, runtime })
     }
@@ -90,22 +92,12 @@ pub(in crate::cli) fn thread(name: &str) -> std::thread::Builder {
     std::thread::Builder::new().name(name.to_owned()).stack_size(8 << 20)
 }
 
-async fn connect(network: &mut Network, sink: &Arc<dyn Sink>) -> Result<Connected, Failure> {
-    let setup = &mut network.sampler;
-    let (profiles, live) = watch::channel(setup.profiles.clone());
-    setup.live_profiles = Some(live);
-    let (sampler, recognized) = match (open_sampler(setup).await, &network.options) {
-        (Err(failure), Some(options)) => {
-            let found = first_contact::add_guesses(options, setup, failure).await?;
-            profiles.send_replace(setup.profiles.clone());
-            (open_sampler(setup).await?, Some(found.drafts))
-        }
-        (sampler, _) => (sampler?, None),
-    };
-    let channels = crate::queue::channels(sampler.queues());
-    let config = ListenConfig::new(setup.conninfo.clone(), channels).map_err(Failure::failed)?;
-    let listener = Listener::follow(config, sampler.channels(), sink.clone());
-    Ok(Connected { sampler, listener, profiles, recognized })
+async fn connect(network: &Network, waits: Waits, sink: Arc<dyn Sink>) -> Result<Connected, Failure> {
+    let start = Start { waits, guesses: network.options.is_some() };
+    let connect = network.options.as_ref().map(|options| options.connect.clone()).unwrap_or_default();
+    let Started { sampler, profiles, recognized } =
+        start.connect(&connect, network.sampler.clone()).await?;
+    Ok(Connected { watcher: Runner::start(sampler, sink), profiles, recognized })
 }
 
 /// What the network thread shares with the screen.
@@ -120,9 +112,10 @@ pub(in crate::cli) struct ScreenEnds {
 /// Runs all database I/O until the screen closes.
 async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>, screen: ScreenEnds) {
     let ScreenEnds { intents, leave, pauses, commands, last_action } = screen;
-    let Connected { mut sampler, listener, profiles, recognized } = connected;
-    let attention = sampler.attention();
-    let (setup, options) = (network.sampler, network.options);
+    let Connected { mut watcher, profiles, recognized } = connected;
+    let attention = watcher.follow_screen();
+    let setup = watcher.sampler.setup().clone();
+    let options = network.options;
     let noted = last_action.clone();
     let shown = sink.clone();
     let progress = move |event: Event| {
@@ -142,15 +135,15 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         conninfo: setup.conninfo.clone(),
         profiles: profiles.subscribe(),
         grace: NETWORK_END.mul_f64(0.6),
-        source: options.clone().map(HandlerSource),
+        source: options.as_ref().map(|options| HandlerSource(options.connect.clone())),
         commands,
     };
-    let worker = EmbeddedWorker::new(parts, Arc::new(listener), sink.clone());
+    let worker = EmbeddedWorker::new(parts, watcher.listener.clone(), sink.clone());
     network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
     let is_search =
-        options.as_ref().is_some_and(|options| first_contact::is_search(options, &setup.profiles));
-    let beside = (is_search && recognized.is_none()).then(|| sampler.queues().to_vec());
-    let folder = options.and_then(|options| settings::load(&options).ok()?.folder("profiles"));
+        options.as_ref().is_some_and(|options| first_contact::is_search(&options.connect, &setup.profiles));
+    let beside = (is_search && recognized.is_none()).then(|| watcher.sampler.queues().to_vec());
+    let folder = options.and_then(|options| options.config.folder("profiles"));
     let mut guide = TableGuide::new(setup.conninfo.clone(), profiles, folder, sink.clone());
     guide.add_recognized(recognized.unwrap_or_default());
     let (tables, about_tables) = mpsc::channel(16);
@@ -159,8 +152,6 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let (watching, is_watching) = watch::channel(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
     let (reads, to_read) = mpsc::channel(16);
-    let slow = SlowSampler::for_dashboard(setup, attention.clone()).beside(sampler.surveys());
-    let slow = slow.run(sink.clone(), to_read, leave.clone());
     let runner = IntentRunner {
         operator,
         last_action,
@@ -176,11 +167,11 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let (mut gone, left) = (leave.clone(), leave.clone());
     let work = runner.run(intents, pauses);
     tokio::pin!(work);
-    let fast = sampler.run(sink, intervals, leave);
+    let passes = watcher.run(Controls { intervals, asks: to_read, stop: leave });
     // Catch a sampler panic so that the runner still shuts down gracefully. The panic hook reports the panic and closes
     // the screen.
     let sample =
-        AssertUnwindSafe(async { tokio::join!(fast, slow, steps, until_gone(guide, left)) }).catch_unwind();
+        AssertUnwindSafe(async { tokio::join!(passes, steps, until_gone(guide, left)) }).catch_unwind();
     tokio::pin!(sample);
     // Sampling continues while the runner finishes its work.
     tokio::select! {

@@ -9,20 +9,19 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::dashboard::network::Network;
 use super::dashboard::run_dashboard;
 use super::options::settings;
 use super::screen::event_loop::{Appearance, ScreenError, utc_offset_s};
 use super::signals::QuitSignals;
+use super::watch::State;
 use super::{Failure, Outcome, block_on, print, print_err, runtime};
 use crate::config::{self, Settings};
 use crate::demo::{Demo, DemoOptions, Options};
-use crate::diagnosis::Tracker;
 use crate::export;
 use crate::model::{Fault, Guide, Lesson, Moments};
-use crate::sampler::{self, EventBuffer, Sampler};
+use crate::sampler::{self, Depth, EventBuffer, Runner, Sampler};
 use crate::tui::state::{self, timeline::Steps};
 use crate::worker::Practice;
 
@@ -198,20 +197,13 @@ fn lesson_text(guide: &Guide, moments: Vec<Moments>) -> String {
 /// Samples the demo for `time`, and returns the final sample as JSON.
 async fn sample_for(demo: &Demo, time: Duration) -> Result<String, Failure> {
     let mut ends = QuitSignals::new()?;
-    let mut sampler = Sampler::connect(sampler::Setup::new(demo.conninfo().clone())).await?;
-    let end = tokio::time::Instant::now() + time;
-    let settings = Settings::default();
-    let mut tracker = Tracker::new(settings.thresholds, settings.worker.fallback.as_secs_f64());
-    loop {
-        let samples = sampler.sample().await?;
-        samples.iter().for_each(|sample| drop(tracker.observe(sample, None)));
-        if tokio::time::Instant::now() >= end {
-            return Ok(format!("{:#}\n", export::status(sampler.server(), &samples, &tracker)));
-        }
-        let left = end - tokio::time::Instant::now();
-        tokio::select! {
-            () = sleep(left.min(Duration::from_secs(1))) => {}
-            name = ends.next() => return Err(Failure::failed(format!("stopped by {name}"))),
-        }
+    let sampler = Sampler::connect(sampler::Setup::new(demo.conninfo().clone())).await?;
+    let state = State::quiet(&Settings::default());
+    let mut runner = Runner::start(sampler, state.clone());
+    tokio::select! {
+        looked = runner.look(Depth::Findings, |progress| progress.lasted >= time) => looked?,
+        name = ends.next() => return Err(Failure::failed(format!("stopped by {name}"))),
     }
+    let watch = state.watch();
+    Ok(format!("{:#}\n", export::status(runner.sampler.server(), &watch.samples(), &watch)))
 }

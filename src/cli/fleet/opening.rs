@@ -9,6 +9,7 @@ use super::state::State;
 use crate::cli::dashboard::network::{self, Opened};
 use crate::cli::dashboard::{self, DashboardArgs, Prepared};
 use crate::cli::options::{password, trust};
+use crate::cli::watch::Waits;
 use crate::cli::{Connect, Failure, Options, print_err};
 use crate::diagnosis::Fleet;
 use crate::model::{Member, MemberKind, OutageKind, Place};
@@ -88,7 +89,9 @@ impl Opener<'_> {
         let Prepared { mut setup, network } = dashboard::prepare(&options, self.args, sampler)?;
         setup.fleet = Some(FleetPart::Member(attempt.place.clone()));
         let (answer, answered) = oneshot::channel();
-        let open = move || drop(answer.send(Opened::connect(network, Arc::new(EventBuffer::default()))));
+        let open = move || {
+            drop(answer.send(Opened::connect(network, Waits::Never, Arc::new(EventBuffer::default()))))
+        };
         network::thread("opening").spawn(open)?;
         Ok((setup, answered.await??))
     }

@@ -23,6 +23,8 @@ pub(in crate::cli) enum Purpose {
     Screen,
     Status,
     Monitoring,
+    /// Monitoring that also logs when a member begins or ceases to fail.
+    Metrics,
 }
 
 pub(in crate::cli) struct Selection {
@@ -115,7 +117,7 @@ impl Selection {
             sampling: settings.sampling,
             thresholds: settings.thresholds,
             limits: settings.limits.clone(),
-            guesses: purpose != Purpose::Monitoring,
+            guesses: matches!(purpose, Purpose::Screen | Purpose::Status),
         };
         let fallback_s = settings.worker.fallback.as_secs_f64();
         Self { title: String::new(), setup, chosen: Vec::new(), broken: Vec::new(), fallback_s, purpose }

@@ -6,6 +6,8 @@ use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::selection::{Purpose, Selection};
+use crate::cli::print_err;
+use crate::diagnosis::fleet::Database;
 use crate::diagnosis::{Fleet, FleetView};
 use crate::model::{FleetEvent, FleetSink};
 use crate::sampler::{FleetSetup, watch_fleet};
@@ -19,16 +21,30 @@ pub(in crate::cli) struct State {
     start: Instant,
     /// The machine's total time in system sleep, as of `start`.
     asleep: Duration,
-    /// Only a screen counts down to the next attempt. A command may have ended by then.
-    shows_retries: bool,
+    purpose: Purpose,
 }
 
 impl FleetSink for State {
     fn emit(&self, name: &str, mut event: FleetEvent) {
-        if let (FleetEvent::Failed(outage), false) = (&mut event, self.shows_retries) {
+        // Only a screen counts down to the next attempt. A command may have ended by then.
+        if let FleetEvent::Failed(outage) = &mut event
+            && self.purpose != Purpose::Screen
+        {
             outage.retry_in = None;
         }
-        self.fleet.lock().add(name, event, self.mono());
+        let mut fleet = self.fleet.lock();
+        let before = fleet.database(name).and_then(Database::failure).map(str::to_owned);
+        fleet.add(name, event, self.mono());
+        if self.purpose == Purpose::Metrics
+            && let Some(database) = fleet.database(name)
+            && database.failure() != before.as_deref()
+        {
+            let change = match &database.down {
+                Some(down) => &down.outage.detail,
+                None => database.failure().unwrap_or("it answers again"),
+            };
+            print_err(format_args!("pgwake: {name}: {change}"));
+        }
     }
 }
 
@@ -39,7 +55,7 @@ impl State {
             fleet: Mutex::new(fleet),
             start: Instant::now(),
             asleep: time_asleep(),
-            shows_retries: selection.purpose == Purpose::Screen,
+            purpose: selection.purpose,
         };
         selection.announce(&state);
         state

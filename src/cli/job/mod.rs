@@ -10,8 +10,8 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::options::hints;
-use super::watch::watched::Watched;
-use super::{Connect, Failure, Options, Outcome, first_contact, print};
+use super::watch::{Look, Waits};
+use super::{Connect, Failure, Options, Outcome, print};
 use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
@@ -80,19 +80,15 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
 }
 
 async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {
-    let mut setup = Options::load(connect, None)?.watch_setup()?;
-    let settings = setup.conninfo.settings().to_vec();
-    let (Watched { samples, tracker, .. }, mut slow) =
-        match Box::pin(Watched::in_full(connect, setup.clone())).await {
-            Ok(opened) => opened,
-            Err(failure) => {
-                first_contact::add_guesses(connect, &mut setup, failure).await?;
-                Box::pin(Watched::in_full(connect, setup)).await?
-            }
-        };
+    let Look { runner, state } =
+        Box::pin(Look::in_full(&Options::load(connect, None)?, Waits::Never)).await?;
+    let settings = runner.sampler.setup().conninfo.settings().to_vec();
+    let mut slow = runner.slow;
+    let watch = state.watch().clone();
+    let samples = watch.samples();
     let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for sample in &samples {
-        let facts = tracker.facts(sample);
+        let facts = watch.facts(sample);
         let detail = match slow.find_job(&sample.queue, wanted, with_payload).await {
             Ok(detail) => detail,
             Err(e) => {
@@ -115,7 +111,7 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let name = clean(wanted);
         let is_hidden = samples.iter().any(|s| s.evidence.row_security.current() == Some(&true));
         let hidden = if is_hidden { ", or row security hides it from this role" } else { "" };
-        let backlogs = samples.iter().filter_map(|sample| tracker.facts(sample).backlog);
+        let backlogs = samples.iter().filter_map(|sample| watch.facts(sample).backlog);
         let lists = backlogs.flat_map(|b| [&b.ready, &b.scheduled, &b.running, &b.failed, &b.done]);
         let types = lists.filter_map(|list| list.value()).flat_map(|list| &list.types);
         let near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()));

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use tokio::time::timeout;
 
-use super::watched::Watched;
-use crate::cli::fleet::{FleetArgs, Purpose, Selection, State};
+use super::look::Look;
+use super::state::State;
+use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
 use crate::cli::options::database_url;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_sampler, print, print_warnings};
 use crate::config::Sampling;
@@ -14,6 +15,7 @@ use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
 use crate::diagnosis::{Level, Range, fleet_check};
 use crate::model::describe_unlisted;
+use crate::sampler::Depth;
 use crate::text::parse_time;
 
 #[derive(Debug, Args)]
@@ -33,7 +35,7 @@ pub struct CheckArgs {
     pub fleet: FleetArgs,
 }
 
-/// Share of the time after the first sample that further samples may use. The rest is for judging them.
+/// Share of the time after connecting that samples may use. The rest is for judging them.
 const SHARE_FOR_RATES: f64 = 0.95;
 /// Share of the time for reading a table by its pages.
 const SHARE_FOR_PAGES: f64 = 0.25;
@@ -67,7 +69,8 @@ async fn check_queues(
     unlisted: &mut u64,
 ) -> Result<(Level, String), Failure> {
     let deadline = Instant::now().checked_add(args.timeout);
-    let mut setup = Options::load(connect, args.conninfo.clone())?.watch_setup()?;
+    let options = Options::load(connect, args.conninfo.clone())?;
+    let mut setup = options.watch_setup()?;
     raise_cap(&mut setup.sampling, args);
     setup.sampling.longest_sweep = Some(args.timeout.mul_f64(SHARE_FOR_PAGES));
     let sampler = match open_sampler(&setup).await {
@@ -76,17 +79,13 @@ async fn check_queues(
     };
     print_warnings(&[sampler.untrusted(), sampler.skipped()].concat());
     *unlisted = sampler.server().unlisted;
-    let mut watched = Watched::new(connect, &setup, sampler).await?;
-    let rest = async {
-        for backlog in watched.sampler.read_waiting(&watched.samples).await {
-            watched.tracker.set_backlog(backlog);
-        }
-        watched.measure_rates(deadline).await
-    };
+    let mut look = Look::new(sampler, State::quiet(options.settings()));
+    let rest = Box::pin(look.until_known(Depth::Findings, deadline));
     let left = deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
     let is_complete = timeout(left.mul_f64(SHARE_FOR_RATES), rest).await.ok().transpose()?.is_some();
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
-    let (level, text) = check_listed(&watched.samples, *unlisted, &watched.tracker, &ranges);
+    let watch = look.state.watch();
+    let (level, text) = check_listed(&watch.samples(), *unlisted, &watch, &ranges);
     // Hundreds of queues may leave no time to measure rates. A problem that was found counts all the same.
     Ok(if is_complete || level > Level::Unknown { (level, text) } else { no_answer(args, *unlisted) })
 }
@@ -98,7 +97,7 @@ async fn check_fleet(connect: &Connect, args: &CheckArgs) -> Result<(Level, Stri
         Selection::find(&Options::load(connect, args.conninfo.clone())?, &args.fleet, Purpose::Monitoring)?;
     raise_cap(&mut selection.setup.sampling, args);
     selection.setup.sampling.longest_sweep = Some(args.timeout.mul_f64(SHARE_FOR_PAGES));
-    let state = State::new(&selection);
+    let state = fleet::State::new(&selection);
     let left = args.timeout.saturating_sub(began.elapsed()).mul_f64(SHARE_FOR_RATES);
     state.watch_while(&selection.setup, state.settled(left)).await;
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };

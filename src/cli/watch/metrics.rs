@@ -3,23 +3,23 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::Args;
 use clap::builder::ArgPredicate;
-use parking_lot::Mutex;
 use tokio::net::TcpListener;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 
-use crate::cli::fleet::{FleetArgs, Purpose, Selection, State};
+use super::look::Look;
+use super::start::{Start, Waits};
+use super::state::State;
+use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
 use crate::cli::options::settings;
 use crate::cli::signals::{Request, Signals};
-use crate::cli::{Connect, Failure, Options, Outcome, print, print_err};
+use crate::cli::{Connect, Failure, Options, Outcome, open_sampler, print, print_err};
 use crate::export::http::{self, Limits, Page};
-use crate::export::metrics::{CONTENT_TYPE, Exporter, FleetExporter};
-use crate::model::{Event, FleetEvent, FleetSink, Link, Sink};
-use crate::postgres::{Backoff, ListenConfig, Listener};
-use crate::sampler::{Setup, SlowSampler, watch_fleet};
+use crate::export::metrics::{CONTENT_TYPE, render, render_fleet};
+use crate::sampler::{Depth, Runner};
 use crate::tui::terminal;
 
 #[derive(Debug, Args)]
@@ -78,104 +78,64 @@ fn page(metrics: &dyn Metrics, path: &str) -> Option<Page> {
     }
 }
 
-/// Feeds events to an exporter, with the time.
-struct Endpoint<E = Exporter> {
-    exporter: Mutex<E>,
-    start: Instant,
-}
-
-impl<E> Endpoint<E> {
-    fn new(exporter: E) -> Arc<Self> {
-        Arc::new(Self { exporter: Mutex::new(exporter), start: Instant::now() })
-    }
-
-    fn with_exporter<T>(&self, ask: impl FnOnce(&mut E, Duration) -> T) -> T {
-        let mut exporter = self.exporter.lock();
-        ask(&mut exporter, self.start.elapsed())
-    }
-}
-
-impl Metrics for Endpoint {
+impl Metrics for State {
     fn text(&self) -> String {
-        self.with_exporter(|exporter, mono| exporter.text(mono))
+        render(&self.watch(), self.mono())
     }
 
     fn is_up(&self) -> bool {
-        self.with_exporter(|exporter, mono| exporter.is_up(mono))
+        self.watch().is_up(self.mono())
     }
 }
 
-impl Metrics for Endpoint<FleetExporter> {
+impl Metrics for fleet::State {
     fn text(&self) -> String {
-        self.with_exporter(|exporter, mono| exporter.text(mono))
+        self.ask(render_fleet)
     }
 
     fn is_up(&self) -> bool {
-        self.with_exporter(|exporter, mono| exporter.is_up(mono))
-    }
-}
-
-impl FleetSink for Endpoint<FleetExporter> {
-    fn emit(&self, name: &str, event: FleetEvent) {
-        if let Some(line) = self.with_exporter(|exporter, mono| exporter.add(name, event, mono)) {
-            print_err(format_args!("pgwake: {line}"));
-        }
-    }
-}
-
-impl Sink for Endpoint {
-    fn emit(&self, event: Event) {
-        if let Event::Note(note) = &event {
-            print_err(format_args!("pgwake: {}{}", if note.warn { "warning: " } else { "" }, note.text));
-        }
-        self.with_exporter(|exporter, mono| exporter.add(event, mono));
+        self.ask(|fleet, mono| fleet.databases().any(|database| database.watch.is_up(mono)))
     }
 }
 
 pub(in crate::cli) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome {
+    let mut options = Options::load(connect, args.conninfo.clone())?;
     if args.fleet.is_given() {
-        return run_fleet(connect, args).await;
+        return run_fleet(options, args).await;
     }
-    let mut setup = Options::load(connect, args.conninfo.clone())?.watch_setup()?;
-    let mut settings = settings::load(connect)?.settings;
-    settings::set_option(&mut settings, ("sampling", "interval"), Some(&args.interval))?;
-    setup.sampling.interval = settings.sampling.interval;
-    let endpoint = Endpoint::new(Exporter::new(setup.thresholds, settings.worker.fallback.as_secs_f64()));
+    settings::set_option(options.settings_mut(), ("sampling", "interval"), Some(&args.interval))?;
+    let setup = options.watch_setup()?;
+    let state = State::logging(options.settings());
     if args.once {
-        return print_once(setup, &endpoint).await;
+        let mut look = Look::new(open_sampler(&setup).await?, state.clone());
+        Box::pin(look.until_known(Depth::All, None)).await?;
+        return print(&state.text());
     }
-    let sample =
-        async |left| sample_and_listen(connect.clone(), setup.clone(), endpoint.clone(), left).await;
-    serve(args, endpoint.clone(), sample).await
+    let sample = async || {
+        let started =
+            Start { waits: Waits::Always, guesses: false }.connect(connect, setup.clone()).await?;
+        Runner::start(started.sampler, state.clone()).run_unsteered().await;
+        Ok(())
+    };
+    serve(args, state.clone(), sample).await
 }
 
-async fn run_fleet(connect: &Connect, args: MetricsArgs) -> Outcome {
-    let mut selection =
-        Selection::find(&Options::load(connect, args.conninfo.clone())?, &args.fleet, Purpose::Monitoring)?;
-    let mut settings = settings::load(connect)?.settings;
-    let interval = Some(args.interval.as_str()).filter(|interval| *interval != AS_SET);
-    settings::set_option(&mut settings, ("fleet", "interval"), interval)?;
-    selection.setup.settings = settings.fleet;
-    let endpoint = Endpoint::new(FleetExporter::new(selection.setup.thresholds, selection.fallback_s));
-    selection.announce(&*endpoint);
-    if args.once {
-        let state = State::new(&selection);
-        let both = (&state, &*endpoint);
-        tokio::select! {
-            () = state.settled(FLEET_WITHIN) => return print(&endpoint.text()),
-            never = Box::pin(watch_fleet(&selection.setup, &both)) => match never {},
-        }
+async fn run_fleet(mut options: Options, args: MetricsArgs) -> Outcome {
+    if args.interval != AS_SET {
+        settings::set_option(options.settings_mut(), ("fleet", "interval"), Some(&args.interval))?;
     }
-    let sample = async |_| match Box::pin(watch_fleet(&selection.setup, &*endpoint)).await {};
-    serve(args, endpoint.clone(), sample).await
+    let selection = Selection::find(&options, &args.fleet, Purpose::Metrics)?;
+    let state = Arc::new(fleet::State::new(&selection));
+    if args.once {
+        state.watch_while(&selection.setup, state.settled(FLEET_WITHIN)).await;
+        return print(&state.text());
+    }
+    let sample = async || state.watch_while(&selection.setup, std::future::pending()).await;
+    serve(args, state.clone(), sample).await
 }
 
 /// Serves `metrics` until a signal ends the program. `sample` starts anew after the program was suspended.
-async fn serve(
-    args: MetricsArgs,
-    metrics: Arc<dyn Metrics>,
-    sample: impl AsyncFn(watch::Receiver<bool>),
-) -> Outcome {
+async fn serve(args: MetricsArgs, metrics: Arc<dyn Metrics>, sample: impl AsyncFn() -> Outcome) -> Outcome {
     let listener = TcpListener::bind(args.address).await.map_err(|e| {
         Failure::failed(format!(
             "can't listen on {}: {e}; choose another port with --address",
@@ -196,14 +156,14 @@ async fn serve(
             _ => page(&*metrics, path),
         }),
         Limits::default(),
-        left.clone(),
+        left,
     );
     tokio::pin!(serve);
     let mut signals = Signals::new()?;
     loop {
         let request = tokio::select! {
             () = &mut serve => break,
-            () = sample(left.clone()) => break,
+            outcome = sample() => return outcome,
             request = signals.next() => request,
         };
         match request {
@@ -237,58 +197,6 @@ fn is_allowed_host(host: &str, listen: IpAddr, names: &[String]) -> bool {
 fn exposure_warning(ip: IpAddr) -> Option<String> {
     let warning = || format!("everyone who can reach {ip} can read the metrics");
     (!ip.to_canonical().is_loopback()).then(warning)
-}
-
-async fn print_once(setup: Setup, endpoint: &Endpoint) -> Outcome {
-    let mut sampler = crate::cli::connect_sampler(setup.clone()).await?;
-    let mut slow = SlowSampler::new(setup).beside(sampler.surveys());
-    endpoint.emit(Event::Link(Link::Up(Box::new(sampler.server().clone()))));
-    for sample in sampler.sample().await? {
-        endpoint.emit(Event::Sample(Box::new(sample)));
-    }
-    // If the slow pass fails, the backlog metrics are omitted.
-    for backlog in slow.pass().await.unwrap_or_default() {
-        endpoint.emit(Event::Backlog(Box::new(backlog)));
-    }
-    print(&endpoint.text())
-}
-
-/// Samples and listens until stopped. Waits for the database if it isn't there yet.
-async fn sample_and_listen(
-    connect: Connect,
-    setup: Setup,
-    endpoint: Arc<Endpoint>,
-    stop: watch::Receiver<bool>,
-) {
-    let sink: Arc<dyn Sink> = endpoint;
-    let mut backoff = Backoff::default();
-    let mut last_error = None;
-    let sampler = loop {
-        match crate::cli::open_sampler(&setup).await {
-            Ok(sampler) => break sampler,
-            Err(failure) => {
-                if last_error.as_ref() != Some(&failure.line) {
-                    last_error = Some(failure.line.clone());
-                    let line = crate::cli::first_contact::explain(&connect, failure).await.in_one_line();
-                    print_err(format_args!("pgwake: {line}; trying again"));
-                }
-                tokio::time::sleep(backoff.next_pause()).await;
-            }
-        }
-    };
-    let channels = crate::queue::channels(sampler.queues());
-    let _listener = match ListenConfig::new(setup.conninfo.clone(), channels) {
-        Ok(config) => Some(Listener::follow(config, sampler.channels(), sink.clone())),
-        Err(why) => {
-            print_err(format_args!("pgwake: can't count wake-ups: {why}"));
-            None
-        }
-    };
-    let (_asks, asked) = mpsc::channel(1);
-    let slow = SlowSampler::new(setup).beside(sampler.surveys()).run(sink.clone(), asked, stop.clone());
-    // The sender is gone, so the interval never changes.
-    let intervals = watch::channel(Duration::ZERO).1;
-    tokio::join!(sampler.run(sink, intervals, stop), slow);
 }
 
 #[cfg(test)]

@@ -1,6 +1,12 @@
-//! Commands that watch queues without a screen.
+//! Starts a watch, and has the commands that print one without a screen.
 
 pub(super) mod check;
+mod look;
 pub(super) mod metrics;
+mod start;
+mod state;
 pub(super) mod status;
-pub(super) mod watched;
+
+pub(super) use look::Look;
+pub(super) use start::{Start, Started, Waits};
+pub(super) use state::State;

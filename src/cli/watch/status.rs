@@ -1,22 +1,24 @@
 //! `pgwake status`: prints samples for pipes and cron.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use chrono::Utc;
 use clap::Args;
 use clap::builder::ArgPredicate;
-use tokio::time::sleep;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
 
-use super::watched::Watched;
-use crate::cli::fleet::{FleetArgs, Purpose, Selection, State};
-use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print_to_reader};
+use super::look::Look;
+use super::start::Waits;
+use super::state::State;
+use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
+use crate::cli::signals::until_quit;
+use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_to_reader};
+use crate::diagnosis::{Level, Watch};
+use crate::export;
 use crate::export::report::{self, Report};
 use crate::operations::operator_name;
 use crate::text::parse_time;
-use crate::{export, queue};
-
-/// How often `--watch` counts the ready jobs by type, as the dashboard does.
-const TYPES_EVERY: Duration = Duration::from_secs(3);
 
 /// How long a fleet's first output waits for its slowest member.
 const FLEET_WITHIN: Duration = Duration::from_secs(60);
@@ -46,84 +48,104 @@ pub struct StatusArgs {
 }
 
 pub(in crate::cli) async fn run(connect: &Connect, args: StatusArgs) -> Outcome {
+    let mut options = Options::load(connect, args.conninfo.clone())?;
     if args.fleet.is_given() {
-        return print_fleet(connect, args).await;
+        return print_fleet(&options, &args).await;
     }
-    let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
-    setup.sampling.interval = args.interval;
-    let backlog_interval = setup.sampling.slow_interval;
-    let mut mentions_others = first_contact::is_search(connect, &setup.profiles) && !args.json;
-    let (mut watched, mut slow) = match Box::pin(Watched::in_full(connect, setup.clone())).await {
-        Ok(opened) => opened,
-        Err(failure) => {
-            first_contact::add_guesses(connect, &mut setup, failure).await?;
-            Box::pin(Watched::in_full(connect, setup.clone())).await?
-        }
-    };
-    Box::pin(watched.read_pasts(args.markdown)).await;
+    let sampling = &mut options.settings_mut().sampling;
+    sampling.interval = args.interval;
+    sampling.slow_interval = sampling.slow_interval.max(args.interval);
+    let waits = if args.watch { Waits::WhileBusy } else { Waits::Never };
+    let look = Box::pin(Look::in_full(&options, waits)).await?;
     if args.markdown {
-        let audited = watched.sampler.read_audit().await;
-        let (server, by) = (watched.sampler.server(), operator_name());
-        let report = report::of_samples(server, &watched.samples, &watched.tracker, audited.as_deref());
-        return print_to_reader(&Report { written_by: &by, ..report }.markdown()).map(drop);
+        return Box::pin(print_report(&look)).await;
     }
-    let mut last_backlog = Instant::now();
-    let mut last_types = last_backlog;
+    Box::pin(look.read_pasts(Level::Warn)).await;
+    let first = text(&look.state.watch(), &args);
+    if !print_to_reader(&first)? {
+        return Ok(());
+    }
+    let sampler = &look.runner.sampler;
+    if !args.json && first_contact::is_search(connect, &sampler.setup().profiles) {
+        Box::pin(first_contact::mention_others(
+            connect,
+            sampler.setup(),
+            sampler.queues(),
+            &sampler.skipped_tables(),
+        ))
+        .await;
+    }
+    if args.watch { until_quit(keep_printing(look, &args)).await } else { Ok(()) }
+}
+
+async fn print_report(look: &Look) -> Outcome {
+    look.read_pasts(Level::Ok).await;
+    let sampler = &look.runner.sampler;
+    let audited = sampler.read_audit().await;
+    let watch = look.state.watch();
+    let samples = watch.samples();
+    let report = report::of_samples(sampler.server(), &samples, &watch, audited.as_deref());
+    print(&Report { written_by: &operator_name(), ..report }.markdown())
+}
+
+fn text(watch: &Watch, args: &StatusArgs) -> String {
+    let Some(server) = &watch.server else { return String::new() };
+    let samples = watch.samples();
+    if !args.json {
+        return format!("{}\n", export::status_text(server, &samples, watch).trim_end());
+    }
+    let value = export::status(server, &samples, watch);
+    // One object per line is easier to parse.
+    if args.watch { format!("{value}\n") } else { format!("{value:#}\n") }
+}
+
+async fn keep_printing(look: Look, args: &StatusArgs) -> Outcome {
+    sleep(args.interval).await;
+    tokio::select! {
+        outcome = print_each_pass(&look.state, args) => outcome,
+        () = look.runner.run_unsteered() => Ok(()),
+    }
+}
+
+/// Also prints while samples are missing, so that the last output never stays a "healthy" from before an outage.
+async fn print_each_pass(state: &State, args: &StatusArgs) -> Outcome {
     loop {
-        let (server, samples, tracker) = (watched.sampler.server(), &watched.samples, &watched.tracker);
-        let text = if args.json {
-            // With --watch, print one object per line, which is easier to parse.
-            let value = export::status(server, samples, tracker);
-            if args.watch { value.to_string() } else { format!("{value:#}") }
-        } else {
-            export::status_text(server, samples, tracker)
-        };
-        let is_read = print_to_reader(&format!("{}\n", text.trim_end()))?;
-        if is_read && std::mem::take(&mut mentions_others) {
-            let (open, skipped) = (watched.sampler.queues(), watched.sampler.skipped_tables());
-            Box::pin(first_contact::mention_others(connect, &setup, open, &skipped)).await;
+        let is_new = timeout(args.interval, state.sampled.notified()).await.is_ok();
+        if !is_new && state.watch().is_up(state.mono()) {
+            continue;
         }
-        if !is_read || !args.watch {
+        state.watch().pass_time(state.mono());
+        let text = text(&state.watch(), args);
+        if !print_aside(text).await? {
             return Ok(());
-        }
-        let longest = watched.samples.iter().map(|s| Duration::from_millis(s.cost.effective_ms)).max();
-        sleep(longest.map_or(args.interval, |needed| needed.max(args.interval))).await;
-        watched.follow_queues().await?;
-        watched.sample().await?;
-        if last_backlog.elapsed() >= backlog_interval {
-            // If this fails, the previous figures are kept with their timestamps.
-            let backlogs = slow.pass().await.unwrap_or_default();
-            backlogs.into_iter().for_each(|backlog| watched.tracker.set_backlog(backlog));
-            last_backlog = Instant::now();
-            last_types = last_backlog;
-        } else if last_types.elapsed() >= TYPES_EVERY && watched.samples.len() <= queue::BATCH {
-            let waiting = watched.sampler.read_waiting(&watched.samples).await;
-            waiting.into_iter().for_each(|backlog| watched.tracker.set_ready(backlog));
-            last_types = Instant::now();
         }
     }
 }
 
+/// Prints on another thread, so that a slow reader holds up neither the listener nor a signal.
+async fn print_aside(text: String) -> Result<bool, Failure> {
+    spawn_blocking(move || print_to_reader(&text)).await?
+}
+
 /// Fails only if no queue at all could be read.
-async fn print_fleet(connect: &Connect, args: StatusArgs) -> Outcome {
-    let selection =
-        Selection::find(&Options::load(connect, args.conninfo.clone())?, &args.fleet, Purpose::Status)?;
-    let state = State::new(&selection);
+async fn print_fleet(options: &Options, args: &StatusArgs) -> Outcome {
+    let selection = Selection::find(options, &args.fleet, Purpose::Status)?;
+    let state = fleet::State::new(&selection);
     let print = async {
         state.settled(FLEET_WITHIN).await;
-        while print_to_reader(&fleet_text(&state, &args))? && args.watch {
+        while print_aside(fleet_text(&state, args)).await? && args.watch {
             sleep(args.interval).await;
         }
         Ok::<_, Failure>(())
     };
-    state.watch_while(&selection.setup, print).await?;
+    until_quit(state.watch_while(&selection.setup, print)).await?;
     match state.view().queues {
         0 if !args.watch => Err(Failure::failed("no queue of the fleet could be read")),
         _ => Ok(()),
     }
 }
 
-fn fleet_text(state: &State, args: &StatusArgs) -> String {
+fn fleet_text(state: &fleet::State, args: &StatusArgs) -> String {
     match (args.json, args.watch) {
         (true, true) => format!("{}\n", state.ask(export::fleet::json)),
         (true, false) => format!("{:#}\n", state.ask(export::fleet::json)),

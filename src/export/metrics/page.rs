@@ -5,9 +5,8 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use super::families::{FAMILIES, Value, family};
-use super::{Exporter, QueueData};
-use crate::diagnosis::{Phase, is_of_all_databases, is_server_wide};
-use crate::model::{Backlog, COMMIT, Quality, Reading, Sample, ScanReason, VERSION};
+use crate::diagnosis::{Phase, Watch, WorkerTotals, is_of_all_databases, is_server_wide};
+use crate::model::{Backlog, COMMIT, ListenState, Quality, Reading, Sample, ScanReason, VERSION};
 
 /// The member of a fleet that metrics come from.
 pub(super) struct Source {
@@ -111,52 +110,59 @@ impl Page {
     }
 }
 
-pub(super) fn render(x: &Exporter, mono: Duration) -> String {
+pub(crate) fn render(watch: &Watch, mono: Duration) -> String {
     let mut page = Page::new();
-    add_database(&mut page, x, mono);
+    add_database(&mut page, watch, mono);
     page.text()
 }
 
-pub(super) fn add_database(page: &mut Page, x: &Exporter, mono: Duration) {
-    let up = x.is_up(mono);
+pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
+    let up = watch.is_up(mono);
     page.put_flag("pgwake_up", &[], up);
-    page.put("pgwake_samples_total", &[], x.samples as f64);
-    page.put("pgwake_connection_losses_total", &[], x.losses as f64);
-    let newest = x.queues.values().filter_map(|k| Some(k.sample.as_ref()?.0.taken_at)).max();
+    page.put("pgwake_samples_total", &[], watch.samples_taken as f64);
+    page.put("pgwake_connection_losses_total", &[], watch.connection_losses as f64);
+    let newest = watch.newest().map(|sample| sample.taken_at).max();
     page.put(
         "pgwake_last_sample_timestamp_seconds",
         &[],
         newest.map(|at| at.timestamp_millis() as f64 / 1e3),
     );
-    if let Some(listening) = x.listening {
-        page.put_flag("pgwake_listener_up", &[], listening);
+    if !matches!(watch.listen, ListenState::Connecting | ListenState::Off) {
+        page.put_flag("pgwake_listener_up", &[], matches!(watch.listen, ListenState::Up { .. }));
     }
-    for (channel, n) in &x.wakes {
-        page.put("pgwake_wakeups_total", &[channel], *n as f64);
+    for (channel, n) in watch.wakeups_by_channel() {
+        page.put("pgwake_wakeups_total", &[channel], n as f64);
     }
-    for (name, queue) in &x.queues {
-        add_worker_totals(page, name, queue);
+    for queue in &watch.queues {
+        add_worker_totals(page, &queue.name, &queue.totals);
     }
-    if let Some(server) = x.server.as_ref().filter(|_| up) {
+    if let Some(server) = watch.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
         page.put("pgwake_queues_unlisted", &[], server.unlisted as f64);
         // All samples of a pass have the same server-wide figures, so use the first.
-        if let Some((_, sample)) = x.fresh(mono).next() {
-            page.put_known(&[], sample, x.backlog(sample));
+        if let Some(sample) = watch.fresh(mono).next() {
+            page.put_known(&[], sample, fresh_backlog(watch, sample));
         }
-        for (at, (name, sample)) in x.fresh(mono).enumerate() {
-            add_queue(page, name, x.backlog(sample), sample);
-            add_alerts(page, x, sample, at == 0);
+        for (at, sample) in watch.fresh(mono).enumerate() {
+            add_queue(page, &sample.queue, fresh_backlog(watch, sample), sample);
+            add_alerts(page, watch, sample, at == 0);
         }
     }
 }
 
+/// The newest backlog, unless it's more than 2.5 sampling intervals old.
+fn fresh_backlog<'a>(watch: &'a Watch, sample: &Sample) -> Option<&'a Backlog> {
+    let (backlog, _) = watch.queue(&sample.queue)?.backlog.as_ref()?;
+    let age_s = (sample.taken_at - backlog.taken_at).as_seconds_f64();
+    (age_s <= backlog.interval_ms as f64 / 1e3 * 2.5).then_some(backlog)
+}
+
 /// Adds the workers' totals, even while the server is down, because counters must not disappear.
-fn add_worker_totals(page: &mut Page, name: &str, queue: &QueueData) {
-    if !queue.totals.known {
+fn add_worker_totals(page: &mut Page, name: &str, totals: &WorkerTotals) {
+    if !totals.known {
         return;
     }
-    let c = &queue.totals.total;
+    let c = &totals.total;
     for (outcome, n) in [
         ("done", c.jobs_done),
         ("failed", c.jobs_failed),
@@ -176,7 +182,7 @@ fn add_worker_totals(page: &mut Page, name: &str, queue: &QueueData) {
     for reason in ScanReason::ALL {
         page.put("pgwake_worker_found_total", &[name, reason.word()], c.found_by(reason) as f64);
     }
-    let reconnects = queue.totals.knows_reconnects.then_some(queue.totals.reconnects as f64);
+    let reconnects = totals.knows_reconnects.then_some(totals.reconnects as f64);
     page.put("pgwake_worker_reconnects_total", &[name], reconnects);
 }
 
@@ -197,10 +203,10 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
 }
 
 /// Adds a queue's alerts. Server-wide alerts are added only once (`is_first`), with an empty queue label.
-fn add_alerts(page: &mut Page, x: &Exporter, s: &Sample, is_first: bool) {
-    let facts = x.tracker.facts(s);
+fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
+    let facts = watch.facts(s);
     page.put_flag("pgwake_waiting_unknown", &[&s.queue], facts.blind_spot().is_some());
-    for (alert, state) in x.tracker.alerts(&s.queue) {
+    for (alert, state) in watch.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);
         if is_of_server && !is_first {
             continue;

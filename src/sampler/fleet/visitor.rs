@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
 use tokio::join;
 
 use super::gate::Gate;
@@ -10,17 +9,14 @@ use super::outage::Missed;
 use super::rounds::{Reader, Rounds};
 use super::setup::{Origin, Shared};
 use crate::config::Sampling;
-use crate::model::{Backlog, FleetEvent, Member, MemberKind, Sample, Trouble, Visit, describe_unlisted};
+use crate::model::{FleetEvent, Member, MemberKind, Sample, Trouble, Visit, describe_unlisted};
 use crate::postgres::{Conninfo, Error, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{BATCH, CatalogStamp, Queue, QueueError};
-use crate::sampler::activity::{ActivityWatch, Context};
-use crate::sampler::fast::{Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use crate::sampler::known::{Known, limit_passes};
+use crate::sampler::passes::{Extent, Passes, Site};
 use crate::sampler::server_figures;
 use crate::sampler::setup::Setup;
-use crate::sampler::slow::read_for_findings;
-use crate::sampler::survey::Census;
 use crate::sampler::unknown_tables::find_tables;
 
 /// The queues are opened again after about this long, even if the catalog seems the same.
@@ -48,11 +44,7 @@ struct Visitor<'a> {
     /// The catalog at the last search, and when to search again anyway.
     searched: Option<(Option<CatalogStamp>, Instant)>,
     left_out: Vec<String>,
-    histories: Histories,
-    rewinds: Rewinds,
-    census: Census,
-    activity: ActivityWatch,
-    passes: u64,
+    passes: Passes,
     had_waiting: bool,
 }
 
@@ -122,14 +114,23 @@ impl Reader for Visitor<'_> {
             self.searched = self.searched.map(|(stamp, _)| (stamp, Instant::now()));
             Box::pin(self.follow_catalog(session)).await?;
         }
-        let Some(queues) = self.known.as_ref().map(|known| known.queues.clone()) else { return Ok(None) };
-        self.passes += 1;
-        let (mut samples, mut backlogs) = (Vec::new(), Vec::new());
-        for batch in queues.chunks(BATCH) {
-            let read = self.read_batch(session, batch, queues.len() > BATCH).await?;
-            backlogs.extend(self.read_waiting(session, batch, &read).await);
-            samples.extend(read);
+        let Some(known) = &self.known else { return Ok(None) };
+        self.passes.number += 1;
+        let site = Site { session, known, setup: &self.setup };
+        let extent = Extent {
+            checks_history: false,
+            first_leases: Some(FIRST_LEASES),
+            is_unseen: true,
+            shared: Some(&self.gate.figures),
+        };
+        let mut samples = Vec::new();
+        for batch in known.queues.chunks(BATCH) {
+            samples.extend(self.passes.read_batch(site, batch, extent).await?.samples);
         }
+        for sample in &mut samples {
+            sample.cost.effective_ms = sample.cost.interval_ms;
+        }
+        let backlogs = self.passes.read_waiting(site, &samples, WAITS_S).await;
         let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
         if let Some((_, again_at)) = self.searched.as_mut().filter(|_| samples.iter().any(is_missing)) {
             *again_at = Instant::now();
@@ -153,15 +154,16 @@ impl<'a> Visitor<'a> {
             shared,
             gate,
             profiles,
-            setup: Setup { sampling, thresholds: fleet.thresholds, ..Setup::new(conninfo) },
+            setup: Setup {
+                sampling,
+                thresholds: fleet.thresholds,
+                limits: fleet.limits.clone(),
+                ..Setup::new(conninfo)
+            },
             known: None,
             searched: None,
             left_out: Vec::new(),
-            histories: Histories::default(),
-            rewinds: Rewinds::default(),
-            census: Census::default(),
-            activity: ActivityWatch::default(),
-            passes: 0,
+            passes: Passes::default(),
             had_waiting: false,
         }
     }
@@ -184,7 +186,7 @@ impl<'a> Visitor<'a> {
             session.forget_approvals();
         }
         if is_same_place == Some(false) {
-            (self.histories, self.rewinds, self.activity, self.census) = Default::default();
+            self.passes = Passes::default();
         }
         if let Some(known) = &mut self.known {
             known.read_only_default = read_only.ok();
@@ -213,9 +215,9 @@ impl<'a> Visitor<'a> {
             found => found?,
         };
         known.queues.iter_mut().for_each(|queue| self.share(queue));
-        self.histories.retain(|name, _| known.queues.iter().any(|queue| queue.name() == name));
-        self.activity.forget_plans();
-        self.census.surveys.forget_queues();
+        self.passes.histories.retain(|name, _| known.queues.iter().any(|queue| queue.name() == name));
+        self.passes.activity.forget_plans();
+        self.passes.census.surveys.forget_queues();
         self.left_out = session.left_out();
         self.left_out.extend(describe_unlisted(known.server.unlisted));
         self.left_out.append(&mut known.release_warnings);
@@ -240,48 +242,5 @@ impl<'a> Visitor<'a> {
             None if kinds.len() < SHARED_KINDS => kinds.push(queue.clone()),
             None => {}
         }
-    }
-
-    async fn read_batch(
-        &mut self,
-        session: &Session,
-        queues: &[Queue],
-        is_one_of_many: bool,
-    ) -> Result<Vec<Sample>, Error> {
-        let Setup { sampling, thresholds, conninfo, .. } = &self.setup;
-        let pass = Pass {
-            sampling,
-            thresholds,
-            surveys: &self.census.surveys,
-            number: self.passes,
-            is_one_of_many,
-            checks_history: false,
-            first_leases: Some(FIRST_LEASES),
-            shared: Some((&self.gate.figures, &conninfo.dbname)),
-        };
-        let run = run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass);
-        let (mut samples, is_standby) = Box::pin(run).await?;
-        let limits = &self.shared.setup.limits;
-        let context = Context { session, sampling, limits, is_standby, is_one_of_many, is_unseen: true };
-        let queues: Vec<Queue> = queues.iter().map(|queue| self.census.surveys.queue(queue)).collect();
-        Box::pin(self.activity.complete(context, &queues, &mut samples)).await;
-        note_dead_holders(&mut self.histories, &samples, thresholds);
-        for sample in &mut samples {
-            sample.cost.effective_ms = sample.cost.interval_ms;
-            let read_only = self.known.as_ref().map(|known| known.is_read_only(sample.taken_at));
-            sample.evidence.read_only = read_only.unwrap_or_default();
-        }
-        Ok(samples)
-    }
-
-    async fn read_waiting(&self, session: &Session, queues: &[Queue], samples: &[Sample]) -> Vec<Backlog> {
-        let sampling = &self.setup.sampling;
-        let is_due = |sample: &Sample| has_waiting(sample) || !sample.vitals.oldest_ready.is_current();
-        let waiting = queues.iter().zip(samples).filter(|(_, sample)| is_due(sample));
-        join_all(
-            waiting
-                .map(|(queue, sample)| read_for_findings(session, queue, sample, sampling, &self.census)),
-        )
-        .await
     }
 }

@@ -1,51 +1,24 @@
 //! Applies events from the database and the worker to the state.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::log::events::Tone;
+use super::log::on_record::log_changes;
 use super::{App, World};
-use crate::diagnosis::{Change, Facts, is_server_wide};
+use crate::diagnosis::{Change, is_server_wide};
 use crate::export::reconnect_text;
-use crate::model::{Embedded, Intent, Link, LinkState, Listen, ListenState, Now, Sample, WorkerEvent};
+use crate::model::{Embedded, Intent, Now, Sample, Wake, WorkerEvent};
 use crate::text::{ago, counted};
 
-pub(super) fn on_link(world: &mut World, link: Link, now: Now) {
-    let down_since = match &world.link {
-        LinkState::Down { since, .. } => *since,
-        _ => now.mono,
-    };
-    match link {
-        Link::Up(server) => {
-            world.server = Some(*server);
-            world.link = LinkState::Up;
-        }
-        Link::Down(loss) => {
-            world.link = LinkState::Down { loss, since: down_since, retry_at: None };
-        }
-        Link::Retry { after_ms, loss, .. } => {
-            let retry_at = Some(now.mono + Duration::from_millis(after_ms));
-            world.link = LinkState::Down { loss, since: down_since, retry_at };
+pub(super) fn on_wake(world: &mut World, wake: &Wake, now: Now) {
+    world.add_wake(wake);
+    for queue in &mut world.queues {
+        if queue.channels.contains(&wake.channel) {
+            // before the first sample, only this machine's clock is known
+            let at = queue.server_time(now.mono).unwrap_or(now.wall);
+            queue.steps.add_heard(at, wake);
         }
     }
-}
-
-pub(super) fn on_listen(world: &mut World, listen: Listen, now: Now) {
-    let down_since = match &world.listen {
-        ListenState::Down { since, .. } => *since,
-        _ => now.mono,
-    };
-    world.listen = match listen {
-        Listen::Up { channels, .. } => {
-            world.channels = channels;
-            ListenState::Up { since: now.mono }
-        }
-        Listen::Down { loss, .. } | Listen::Retry { loss, .. } => {
-            ListenState::Down { loss, since: down_since }
-        }
-        Listen::Deaf { .. } => ListenState::Deaf,
-        Listen::Off => ListenState::Off,
-    };
 }
 
 pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
@@ -58,30 +31,13 @@ pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
     }
 }
 
-/// Updates the alerts of a queue with its next sample. Changes go to the log; a new alert also rings the bell if configured.
-pub(super) fn on_alerts(app: &mut App, sample: &Sample, now: Now) -> Option<Intent> {
-    let queue = app.world.queue_or_insert(&sample.queue);
-    let heard = queue.series.heard(now.mono);
-    let backlog = queue.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
-    let facts = Facts::new(sample, backlog, &app.setup.thresholds, app.setup.fallback_s);
-    let changes = queue.alerts.observe(Facts { heard, ..facts });
-    log_alerts(&mut app.world, &sample.queue, &changes, now)
-}
-
-/// Fires the alert for missing samples, the only one that doesn't need a new sample.
+/// Logs the alerts for missing samples.
 pub(super) fn on_silence(app: &mut App, now: Now) -> Vec<Intent> {
-    let mut missed = Vec::new();
-    for queue in &mut app.world.queues {
-        let Some((sample, arrived)) = &queue.sample else { continue };
-        let age_s = now.mono.saturating_sub(*arrived).as_secs_f64();
-        let facts =
-            Facts { age_s, ..Facts::new(sample, None, &app.setup.thresholds, app.setup.fallback_s) };
-        if age_s > facts.longest_pause_s() {
-            missed.extend(queue.alerts.miss(facts).map(|change| (queue.name.clone(), change)));
-        }
+    let mut intents = Vec::new();
+    for missed in app.world.pass_time(now.mono) {
+        intents.extend(log_alerts(&mut app.world, &missed.queue, &[missed.change], now));
     }
-    let world = &mut app.world;
-    missed.into_iter().filter_map(|(queue, change)| log_alerts(world, &queue, &[change], now)).collect()
+    intents
 }
 
 fn log_alerts(world: &mut World, queue: &str, changes: &[Change], now: Now) -> Option<Intent> {
@@ -93,16 +49,18 @@ fn log_alerts(world: &mut World, queue: &str, changes: &[Change], now: Now) -> O
     changes().any(|c| c.fired).then_some(Intent::Alarm)
 }
 
-pub(super) fn on_sample(world: &mut World, sample: Sample, now: Now) {
-    let listens_since = match world.listen {
-        ListenState::Up { since } if world.listens_to(&sample.queue) => Some(since),
-        _ => None,
-    };
-    let sample = Arc::new(sample);
-    let before =
-        world.queue_or_insert(&sample.queue).add_sample(Arc::clone(&sample), now.mono, listens_since);
-    log_expired(world, before.as_deref(), &sample, now);
-    log_reconnects(world, before.as_deref(), &sample, now);
+/// Gives a sample to the watch, and logs what has changed. A new alert also rings the bell if configured.
+pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option<Intent> {
+    let queue = app.world.queue_or_insert(&sample.queue);
+    let before = queue.sample.as_ref().map(|(before, _)| before.clone());
+    queue.scale_expiry_bars(sample);
+    let changes = app.world.add_sample(sample.clone(), now.mono);
+    let alarm = log_alerts(&mut app.world, &sample.queue, &changes, now);
+    log_changes(app, before.as_deref(), sample, now);
+    log_expired(&mut app.world, before.as_deref(), sample, now);
+    log_reconnects(&mut app.world, before.as_deref(), sample, now);
+    app.past.keep_sample(&app.world, sample, now);
+    alarm
 }
 
 /// Logs the reconnects that the sample before didn't have. Those from before the dashboard started get their age.

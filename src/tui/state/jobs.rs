@@ -1,6 +1,7 @@
 //! Requests job lists and job details from the server, and handles the responses.
 
 use std::sync::Arc;
+
 use std::time::Duration;
 
 use super::dialogs::dialog::JobView;
@@ -108,7 +109,7 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
             app.past.keep_backlog(&backlog, now);
             let queue = app.world.queue_or_insert(&name);
             queue.seen_types.note(type_lines(&backlog), now.mono);
-            queue.backlog = Some((Arc::new(*backlog), now.mono));
+            app.world.add_backlog(*backlog, now.mono);
             arrange(app, List::Types);
             arrange(app, List::Causes);
             arrange(app, List::Sessions);

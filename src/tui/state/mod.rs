@@ -154,7 +154,7 @@ pub struct App {
 
 impl App {
     pub fn new(setup: Setup) -> Self {
-        let mut app = Self { setup, size: (80, 24), ..Self::default() };
+        let mut app = Self { world: World::new(&setup), setup, size: (80, 24), ..Self::default() };
         app.board.is_open = app.is_fleet();
         app
     }

@@ -7,12 +7,12 @@ use super::dialogs::outcome::{Item, Outcome};
 use super::dialogs::start_operation;
 use super::dialogs::tables::{explain_table, on_table_event};
 use super::embedded_worker::{on_handler, toggle_worker};
-use super::incoming::{on_alerts, on_link, on_listen, on_sample, on_silence, on_worker};
+use super::incoming::{on_sample, on_silence, on_wake, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
 use super::listing::lists::{List, arrange};
 use super::listing::{alert_list, board};
-use super::log::on_record::{log_changes, on_audited, on_last_hour};
+use super::log::on_record::{on_audited, on_last_hour};
 use super::navigation::{
     FEW, go_back, move_cursor, next_list, next_queue, open_selected, page_height, reverse_list, select_row,
     show_all_queues, show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze,
@@ -99,12 +99,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
 }
 
 fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
-    let about = match &event {
-        Event::Sample(sample) => Some(&sample.queue),
-        Event::Backlog(backlog) => Some(&backlog.queue),
-        _ => None,
-    };
-    if about.is_some_and(|queue| app.world.gone.contains(queue)) {
+    if app.world.is_about_gone_queue(&event) {
         return Vec::new();
     }
     let is_sample = matches!(event, Event::Sample(_));
@@ -121,22 +116,19 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             if let Link::Up(server) = &link {
                 follow_queues(app, &server.queues, now);
             }
-            on_link(&mut app.world, link, now);
+            app.world.add_link(link, now.mono);
             Palette::relist_queues(app);
             if first {
                 choose_first_queue(app);
             }
         }
-        Event::Listen(listen) => on_listen(world, listen, now),
+        Event::Listen(listen) => world.add_listen(listen, now.mono),
         Event::Sample(sample) => {
-            intents.extend(on_alerts(app, &sample, now));
-            log_changes(app, &sample, now);
-            app.past.keep_sample(&app.world, &sample, now);
-            let name = sample.queue.clone();
-            on_sample(&mut app.world, *sample, now);
-            Palette::refresh_queue(app, &name);
+            let sample = sample.into();
+            intents.extend(on_sample(app, &sample, now));
+            Palette::refresh_queue(app, &sample.queue);
         }
-        Event::Wake(wake) => world.count_wakeups(&wake, now),
+        Event::Wake(wake) => on_wake(world, &wake, now),
         Event::Moments(moments) => {
             if let Some(queue) = world.queues.iter_mut().find(|q| q.name == moments.queue) {
                 queue.steps.add(moments);

@@ -42,15 +42,16 @@ pub(in crate::tui::state) fn on_last_hour(app: &mut App, LastHour { queue, rebui
     }
     let read_at = rebuilt.at().unwrap_or(now.wall);
     log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
-    if let Some(state) = app.world.queues.iter_mut().find(|state| state.name == queue) {
-        state.series.set_past(rebuilt, now.mono);
-    }
+    app.world.add_last_hour(LastHour { queue, rebuilt }, now.mono);
 }
 
-/// Call it before the sample is stored.
-pub(in crate::tui::state) fn log_changes(app: &mut App, sample: &Sample, now: Now) {
+pub(in crate::tui::state) fn log_changes(
+    app: &mut App,
+    before: Option<&Sample>,
+    sample: &Sample,
+    now: Now,
+) {
     let state = app.world.queue_or_insert(&sample.queue);
-    let before = state.sample.as_ref().map(|(before, _)| before.clone());
     let deaths = happenings::deaths(sample);
     let mut new: Vec<Happening> = deaths.iter().filter(|it| !state.deaths.contains(it)).cloned().collect();
     if sample.workers_alive().is_current() {
@@ -60,7 +61,7 @@ pub(in crate::tui::state) fn log_changes(app: &mut App, sample: &Sample, now: No
         new.extend(happenings::starts(sample));
     }
     log_all(app, &sample.queue, new, if before.is_none() { FROM_TABLE } else { "" }, sample.taken_at, now);
-    log_pauses(app, before.as_deref(), sample, now);
+    log_pauses(app, before, sample, now);
 }
 
 fn log_pauses(app: &mut App, before: Option<&Sample>, sample: &Sample, now: Now) {

@@ -93,7 +93,7 @@ impl Past {
     fn world(&self, live: &World, at: Duration) -> World {
         let mut world = live.clone();
         world.log.forget_after(at);
-        for queue in &mut world.queues {
+        for queue in &mut world.watch.queues {
             queue.series.forget_after(at);
             let was = self.samples.get(&queue.name).and_then(|h| h.at::<SavedSample>(at));
             queue.sample = was.as_ref().map(|w| (Arc::new(w.0.sample.clone()), w.1));
@@ -102,7 +102,9 @@ impl Past {
                 queue.steps.forget_after(was.sample.taken_at + at.saturating_sub(arrived));
                 queue.alerts = was.alerts;
                 if arrived == at {
-                    (world.link, world.listen, world.worker) = (was.link, was.listen, was.worker);
+                    world.watch.link = was.link;
+                    world.watch.listen = was.listen;
+                    world.worker = was.worker;
                 }
             }
             let backlog = self.backlogs.get(&queue.name).and_then(|h| h.at::<Backlog>(at));

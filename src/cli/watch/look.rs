@@ -1,0 +1,140 @@
+//! A watch that stops as soon as it knows enough, for commands that print once.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::start::{Start, Waits};
+use super::state::State;
+use crate::cli::{Failure, Options, print_warnings};
+use crate::diagnosis::{Level, QueueWatch, Watch};
+use crate::model::{Event, ListenState, Reading, Sample, Sink, Trouble};
+use crate::queue::{self, Queue};
+use crate::sampler::{Depth, Progress, Runner, Sampler};
+use crate::text::clean;
+
+/// It takes two intervals to detect that jobs arrive without wake-ups.
+const PASSES_FOR_RATES: u32 = 3;
+/// How long a look waits for the LISTEN session. Connecting takes many round trips, which is slow to a distant server.
+const LISTEN_WITHIN: Duration = Duration::from_secs(5);
+/// The last hour is read for this many queues.
+const MAX_PASTS: usize = 8;
+
+pub(in crate::cli) struct Look {
+    pub runner: Runner,
+    pub state: Arc<State>,
+}
+
+impl Look {
+    pub(super) fn new(sampler: Sampler, state: Arc<State>) -> Self {
+        Self { runner: Runner::start(sampler, state.clone()), state }
+    }
+
+    /// Connects, and reads all figures. Falls back on guessed tables.
+    pub(in crate::cli) async fn in_full(options: &Options, waits: Waits) -> Result<Self, Failure> {
+        let started =
+            Start { waits, guesses: true }.connect(&options.connect, options.watch_setup()?).await?;
+        let mut look = Self::new(started.sampler, State::logging(options.settings()));
+        look.until_known(Depth::All, None).await?;
+        Ok(look)
+    }
+
+    /// Takes samples until the verdict stands, or until another one might not be done by `deadline`.
+    pub(super) async fn until_known(
+        &mut self,
+        depth: Depth,
+        deadline: Option<Instant>,
+    ) -> Result<(), Failure> {
+        let is_enough = |progress: Progress| {
+            let is_late =
+                deadline.is_some_and(|at| Instant::now() + progress.next_takes.mul_f64(1.5) >= at);
+            is_late && progress.passes > 1 || knows_enough(&self.state.watch(), depth, progress)
+        };
+        self.runner.look(depth, is_enough).await?;
+        print_warnings(self.doubt_about_name().as_slice());
+        self.check_zones(deadline).await
+    }
+
+    /// A library's own queue exists only in the rows of its jobs, so a misspelt name looks like an empty queue.
+    fn doubt_about_name(&self) -> Option<String> {
+        let filter_of = |queue: &'_ Queue| {
+            let name = queue.profile().only_queue.clone()?;
+            let has_own_table = queue.name().ends_with(&format!(":{name}"));
+            (!has_own_table).then_some(name)
+        };
+        let name = self.runner.sampler.queues().iter().find_map(filter_of)?;
+        let is_zero = |count: &Reading<u64>| {
+            count.current() == Some(&0) || matches!(count.trouble(), Some(Trouble::NotApplicable(_)))
+        };
+        let has_no_jobs = |Sample { counts, .. }: &Sample| {
+            let all = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
+            all.into_iter().chain(&counts.blocked).all(is_zero)
+        };
+        let doubt = || format!("found no unfinished job in the queue {}; check the name", clean(&name));
+        self.state.watch().newest().all(has_no_jobs).then(doubt)
+    }
+
+    /// Jobs that are read in the wrong time zone look hours late. Only rows that arrive can show that.
+    async fn check_zones(&mut self, deadline: Option<Instant>) -> Result<(), Failure> {
+        let mut wait = queue::SECOND_LOOK;
+        if let Some(deadline) = deadline {
+            wait = wait.min(deadline.saturating_duration_since(Instant::now()) / 2);
+        }
+        let late = self.queues_from(Level::Warn);
+        let changed = self.runner.sampler.in_other_zones(&late, Instant::now() + wait).await?;
+        if changed.is_empty() {
+            return Ok(());
+        }
+        for name in &changed {
+            *self.state.watch().queue_or_insert(name) = QueueWatch::new(name);
+        }
+        Ok(self.runner.read_afresh().await?)
+    }
+
+    /// Reads the last hour of the queues whose verdict has at least this level, so that it can say since when.
+    pub(super) async fn read_pasts(&self, least: Level) {
+        for name in self.queues_from(least).iter().take(MAX_PASTS) {
+            if let Some(hour) = self.runner.sampler.read_last_hour(name).await {
+                self.state.emit(Event::LastHour(Box::new(hour)));
+            }
+        }
+    }
+
+    /// The names of the queues whose verdict has at least this level, worst first.
+    fn queues_from(&self, least: Level) -> Vec<String> {
+        let watch = self.state.watch();
+        let mut samples: Vec<&Sample> =
+            watch.newest().filter(|sample| watch.diagnose(sample).level >= least).collect();
+        samples.sort_by_cached_key(|sample| Reverse(watch.diagnose(sample).level));
+        samples.iter().map(|sample| sample.queue.clone()).collect()
+    }
+}
+
+fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
+    if depth == Depth::Findings && watch.newest().all(is_at_rest) {
+        // The counters that workers report say nothing until they can be compared.
+        let has_reports =
+            watch.newest().any(|sample| sample.workers.value().is_some_and(|all| !all.is_empty()));
+        return progress.passes > 1 || !has_reports;
+    }
+    progress.passes >= PASSES_FOR_RATES && (progress.lasted >= LISTEN_WITHIN || knows_wakeups(watch))
+}
+
+/// Whether no job waits or runs, and the notification queue is empty.
+fn is_at_rest(sample: &Sample) -> bool {
+    sample.counts.ready.exact_value() == Some(&0)
+        && sample.counts.running.value().is_none_or(|running| *running == 0)
+        && sample.vitals.queue_usage.value().is_none_or(|usage| *usage <= 0.0)
+}
+
+/// Whether the wake-ups of each queue with waiting jobs were counted, or can't be.
+fn knows_wakeups(watch: &Watch) -> bool {
+    for queue in &watch.queues {
+        let Some(sample) = queue.newest() else { continue };
+        let will_hear = watch.listen == ListenState::Connecting || watch.listens_since(queue).is_some();
+        if will_hear && !is_at_rest(sample) && watch.facts(sample).heard.is_none() {
+            return false;
+        }
+    }
+    true
+}

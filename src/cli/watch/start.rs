@@ -1,0 +1,91 @@
+//! The first connection of a watch: how long it waits for the server, and whether it falls back on guessed tables.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use crate::cli::options::password;
+use crate::cli::{Connect, Failure, first_contact, open_sampler, print_err};
+use crate::postgres::Backoff;
+use crate::queue::Draft;
+use crate::queue::profile::Profile;
+use crate::sampler::{Sampler, Setup};
+
+/// Somebody is waiting, and a free connection may be gone again soon.
+const LONGEST_PAUSE_WHILE_BUSY: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Waits {
+    Never,
+    /// While the server is full or starting up.
+    WhileBusy,
+    /// Whatever is wrong.
+    Always,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(in crate::cli) struct Start {
+    pub waits: Waits,
+    /// Whether tables that look like queues are watched if there is no known queue.
+    pub guesses: bool,
+}
+
+pub(in crate::cli) struct Started {
+    pub sampler: Sampler,
+    /// Replaces the profiles of the running watch.
+    pub profiles: watch::Sender<Vec<Profile>>,
+    /// The tables that were recognized, if there was no known queue.
+    pub recognized: Option<Vec<Draft>>,
+}
+
+impl Start {
+    pub(in crate::cli) async fn connect(
+        self,
+        connect: &Connect,
+        mut setup: Setup,
+    ) -> Result<Started, Failure> {
+        let (profiles, live) = watch::channel(setup.profiles.clone());
+        setup.live_profiles = Some(live);
+        let mut recognized = None;
+        let mut backoff = Backoff::default();
+        let mut last_error = None;
+        loop {
+            let failure = match Box::pin(open_sampler(&setup)).await {
+                Ok(sampler) => return Ok(Started { sampler, profiles, recognized }),
+                Err(failure) => failure,
+            };
+            if self.guesses && recognized.is_none() && failure.no_queue_in.is_some() {
+                recognized =
+                    Some(Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?.drafts);
+                profiles.send_replace(setup.profiles.clone());
+                continue;
+            }
+            let pause = match self.waits {
+                Waits::Always => backoff.next_pause(),
+                Waits::WhileBusy if failure.is_server_busy => {
+                    backoff.next_pause().min(LONGEST_PAUSE_WHILE_BUSY)
+                }
+                // A server that's starting up doesn't get as far as asking for a password.
+                Waits::WhileBusy
+                    if failure.wants_password && !connect.password && last_error.take().is_some() =>
+                {
+                    password::ask_if_needed(connect, &mut setup.conninfo)?;
+                    continue;
+                }
+                Waits::WhileBusy | Waits::Never => return Err(failure),
+            };
+            if last_error.as_ref() != Some(&failure.line) {
+                last_error = Some(failure.line.clone());
+                let line = Box::pin(first_contact::explain(connect, failure)).await.in_one_line();
+                if self.waits == Waits::Always {
+                    print_err(format_args!("pgwake: {line}; trying again"));
+                } else {
+                    print_err(format_args!("pgwake: {line}"));
+                    print_err("pgwake: waiting for a connection; Ctrl-C gives up");
+                }
+            }
+            sleep(pause).await;
+        }
+    }
+}

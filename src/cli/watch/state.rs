@@ -1,0 +1,64 @@
+//! The watch of a command without a screen, with the clock that dates its events.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::Notify;
+
+use crate::cli::print_err;
+use crate::config::Settings;
+use crate::diagnosis::Watch;
+use crate::model::{Event, Link, Sink};
+
+pub(in crate::cli) struct State {
+    watch: Mutex<Watch>,
+    start: Instant,
+    /// Whether notes and lost connections go to standard error.
+    logs: bool,
+    /// A runner reports all samples of a pass before anything else runs, so this wakes once for each pass.
+    pub(super) sampled: Notify,
+}
+
+impl State {
+    pub(in crate::cli) fn logging(settings: &Settings) -> Arc<Self> {
+        Self::new(settings, true)
+    }
+
+    pub(in crate::cli) fn quiet(settings: &Settings) -> Arc<Self> {
+        Self::new(settings, false)
+    }
+
+    fn new(settings: &Settings, logs: bool) -> Arc<Self> {
+        let watch = Watch::new(settings.thresholds, settings.worker.fallback.as_secs_f64());
+        Arc::new(Self { watch: Mutex::new(watch), start: Instant::now(), logs, sampled: Notify::new() })
+    }
+
+    pub(in crate::cli) fn watch(&self) -> MutexGuard<'_, Watch> {
+        self.watch.lock()
+    }
+
+    pub(super) fn mono(&self) -> Duration {
+        self.start.elapsed()
+    }
+}
+
+impl Sink for State {
+    fn emit(&self, event: Event) {
+        match &event {
+            Event::Note(note) if self.logs => {
+                print_err(format_args!(
+                    "pgwake: {}{}",
+                    if note.warn { "warning: " } else { "" },
+                    note.text
+                ));
+            }
+            Event::Link(Link::Down(loss)) if self.logs => {
+                print_err(format_args!("pgwake: lost the connection: {loss}; trying again"));
+            }
+            Event::Sample(_) => self.sampled.notify_waiters(),
+            _ => {}
+        }
+        self.watch().add(event, self.mono());
+    }
+}

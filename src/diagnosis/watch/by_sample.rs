@@ -1,0 +1,85 @@
+//! Reads and feeds a watch without a clock. A sample is judged as of its arrival, unless time has passed in the watch.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+
+use super::Watch;
+use super::queue::QueueWatch;
+use crate::diagnosis::alerts::{Change, State};
+use crate::diagnosis::facts::Facts;
+use crate::diagnosis::finding::Finding;
+use crate::diagnosis::headline::{Diagnosis, Inputs, diagnose};
+use crate::diagnosis::series::{Curve, Series};
+use crate::model::{Backlog, Sample};
+
+impl Watch {
+    /// Adds a sample, dated by the server's clock. `heard` is the wake-ups per second since the previous sample, or `None`
+    /// if nobody listens.
+    pub fn observe(&mut self, sample: &Sample, heard: Option<f64>) -> Vec<Change> {
+        let place = self.place_or_insert(&sample.queue);
+        self.queues[place].add_sample(
+            Arc::new(sample.clone()),
+            heard,
+            &self.rules,
+            since_1970(sample.taken_at),
+        )
+    }
+
+    /// Sets the figures of a queue that are read less often, dated by the server's clock.
+    pub fn set_backlog(&mut self, backlog: Backlog) {
+        let at = since_1970(backlog.taken_at);
+        self.add_backlog(backlog, at);
+    }
+
+    fn moment(&self, queue: &QueueWatch) -> Duration {
+        queue.arrived().unwrap_or_default().max(self.now)
+    }
+
+    pub(crate) fn series(&self, queue: &str) -> Option<&Series> {
+        self.queue(queue).map(|queue| &queue.series)
+    }
+
+    pub fn facts<'a>(&'a self, sample: &'a Sample) -> Facts<'a> {
+        let rules = &self.rules;
+        match self.queue(&sample.queue) {
+            Some(queue) => queue.facts_of(sample, &rules.limits, rules.fallback_s, self.moment(queue)),
+            None => Facts::new(sample, None, &rules.limits, rules.fallback_s),
+        }
+    }
+
+    /// Jobs per second, as shown in the headline.
+    pub fn rate(&self, sample: &Sample, curve: Curve) -> Option<f64> {
+        let queue = self.queue(&sample.queue)?;
+        queue.series.rate(curve, self.moment(queue))
+    }
+
+    pub fn alerts(&self, queue: &str) -> impl Iterator<Item = (&'static Finding, State)> + '_ {
+        self.queue(queue).into_iter().flat_map(|queue| queue.alerts.all())
+    }
+
+    pub fn diagnose(&self, sample: &Sample) -> Diagnosis {
+        self.with_inputs(sample, diagnose)
+    }
+
+    pub(in crate::diagnosis) fn with_inputs<T>(
+        &self,
+        sample: &Sample,
+        judge: impl FnOnce(&Inputs<'_>) -> T,
+    ) -> T {
+        let new = QueueWatch::default();
+        let queue = self.queue(&sample.queue).unwrap_or(&new);
+        judge(&Inputs {
+            facts: Some(self.facts(sample)),
+            alerts: &queue.alerts,
+            series: &queue.series,
+            link: &self.link,
+            mono: self.moment(queue),
+        })
+    }
+}
+
+fn since_1970(at: DateTime<Utc>) -> Duration {
+    Duration::from_millis(u64::try_from(at.timestamp_millis()).unwrap_or(0))
+}

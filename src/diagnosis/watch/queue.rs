@@ -1,0 +1,148 @@
+//! The state of one watched queue.
+
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+
+use super::totals::WorkerTotals;
+use crate::config::Thresholds;
+use crate::diagnosis::alerts::{Change, QueueAlerts};
+use crate::diagnosis::facts::Facts;
+use crate::diagnosis::series::Series;
+use crate::model::{Backlog, Holder, Sample};
+
+/// How much of each series a fleet keeps.
+const KEPT_IN_FLEET: Duration = Duration::from_secs(120);
+
+/// The settings that all queues of a watch share.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Rules {
+    pub limits: Thresholds,
+    pub fallback_s: f64,
+    pub is_in_fleet: bool,
+}
+
+/// The fields of the view `V` read like its own.
+#[derive(Clone, Debug, Default)]
+pub struct QueueWatch<V = ()> {
+    pub name: String,
+    /// The newest sample and when it arrived (monotonic).
+    pub sample: Option<(Arc<Sample>, Duration)>,
+    /// The newest job counts by type, and when they arrived (monotonic).
+    pub backlog: Option<(Arc<Backlog>, Duration)>,
+    pub series: Series,
+    pub alerts: QueueAlerts,
+    pub(crate) channels: Vec<String>,
+    pub(crate) totals: WorkerTotals,
+    /// All wake-ups on its channels until the newest sample.
+    wakeups: u64,
+    view: V,
+}
+
+impl<V> Deref for QueueWatch<V> {
+    type Target = V;
+
+    fn deref(&self) -> &V {
+        &self.view
+    }
+}
+
+impl<V> DerefMut for QueueWatch<V> {
+    fn deref_mut(&mut self) -> &mut V {
+        &mut self.view
+    }
+}
+
+impl<V: Default> QueueWatch<V> {
+    pub fn new(name: impl Into<String>) -> Self {
+        Self { name: name.into(), ..Self::default() }
+    }
+
+    pub(crate) fn newest(&self) -> Option<&Sample> {
+        self.sample.as_ref().map(|(sample, _)| sample.as_ref())
+    }
+
+    pub(super) fn arrived(&self) -> Option<Duration> {
+        self.sample.as_ref().map(|(_, arrived)| *arrived)
+    }
+
+    fn age_s(&self, mono: Duration) -> f64 {
+        mono.saturating_sub(self.arrived().unwrap_or(mono)).as_secs_f64()
+    }
+
+    pub(super) fn is_stale(&self, rules: &Rules, mono: Duration) -> bool {
+        self.newest()
+            .is_some_and(|sample| self.age_s(mono) > sample.cost.longest_pause_s(rules.limits.stale_s))
+    }
+
+    /// Wake-ups per second since the newest sample, if pgwake was listening for that whole time.
+    pub(super) fn take_wakeups(
+        &mut self,
+        total: u64,
+        listens_since: Option<Duration>,
+        mono: Duration,
+    ) -> Option<f64> {
+        let new = total.checked_sub(std::mem::replace(&mut self.wakeups, total))?;
+        let seconds = self.age_s(mono);
+        (listens_since? <= self.arrived()? && seconds > 0.0).then(|| new as f64 / seconds)
+    }
+
+    pub(super) fn add_sample(
+        &mut self,
+        sample: Arc<Sample>,
+        heard: Option<f64>,
+        rules: &Rules,
+        mono: Duration,
+    ) -> Vec<Change> {
+        self.totals.add_sample(&sample, self.newest().map(|before| before.taken_at));
+        self.series.push(&sample, heard, mono);
+        if rules.is_in_fleet {
+            let three_samples = Duration::from_millis(sample.cost.effective_ms) * 3;
+            self.series.forget_before(mono.saturating_sub(KEPT_IN_FLEET.max(three_samples)));
+        }
+        self.sample = Some((sample.clone(), mono));
+        let mut alerts = std::mem::take(&mut self.alerts);
+        let changes = alerts.observe(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
+        self.alerts = alerts;
+        changes
+    }
+
+    pub(super) fn miss(&mut self, rules: &Rules, mono: Duration) -> Option<Change> {
+        if !self.is_stale(rules, mono) {
+            return None;
+        }
+        let age_s = self.age_s(mono);
+        let (sample, _) = self.sample.as_ref()?;
+        self.alerts.miss(Facts { age_s, ..Facts::new(sample, None, &rules.limits, rules.fallback_s) })
+    }
+
+    /// Everything that findings judge. Alerts and all outputs get their facts here, so that they agree.
+    pub(crate) fn facts_of<'a>(
+        &'a self,
+        sample: &'a Sample,
+        limits: &'a Thresholds,
+        fallback_s: f64,
+        mono: Duration,
+    ) -> Facts<'a> {
+        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
+        Facts {
+            age_s: self.age_s(mono),
+            heard: self.series.heard(mono),
+            trend: self.series.trend(mono),
+            ..Facts::new(sample, backlog, limits, fallback_s)
+        }
+    }
+
+    /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.
+    pub fn server_time(&self, mono: Duration) -> Option<DateTime<Utc>> {
+        let (sample, arrived) = self.sample.as_ref()?;
+        Some(sample.taken_at + mono.saturating_sub(*arrived))
+    }
+
+    /// Workers that hold leases. Workers with expired leases come first, and each group is sorted by name.
+    pub fn holders(&self) -> &[Holder] {
+        self.sample.as_ref().and_then(|(s, _)| s.holders.value()).map_or(&[], Vec::as_slice)
+    }
+}

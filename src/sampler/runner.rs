@@ -1,0 +1,166 @@
+//! Runs the fast pass, the slow pass and the listener of one database, for every command that watches it.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::join;
+use tokio::sync::{mpsc, watch};
+use tokio::time::sleep;
+
+use super::attention::Attention;
+use super::run::Sampler;
+use super::slow::{COUNT_EVERY, SlowSampler};
+use crate::model::{Event, Intent, Link, Note, Sample, Sink};
+use crate::postgres::{Error, ListenConfig, Listener};
+use crate::queue::{self, BATCH, QueueError};
+use crate::text::channel_problem;
+
+/// Time from one pass of a look to the next.
+const LOOK_INTERVAL: Duration = Duration::from_millis(750);
+/// How often one pass of a look starts again because the queues have changed.
+const MAX_REOPENS: usize = 3;
+
+pub(crate) struct Runner {
+    pub sampler: Box<Sampler>,
+    pub slow: Box<SlowSampler>,
+    pub listener: Arc<Listener>,
+    sink: Arc<dyn Sink>,
+}
+
+/// How a screen steers a runner.
+pub(crate) struct Controls {
+    pub intervals: watch::Receiver<Duration>,
+    /// Requests for lists of jobs and their details.
+    pub asks: mpsc::Receiver<Intent>,
+    pub stop: watch::Receiver<bool>,
+}
+
+/// How many of the expensive figures a look reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Depth {
+    /// Those that findings need. They take no second session.
+    Findings,
+    All,
+}
+
+/// How far a look has got.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Progress {
+    pub passes: u32,
+    /// Time since the end of the first pass.
+    pub lasted: Duration,
+    /// About how long it would take to get another sample.
+    pub next_takes: Duration,
+}
+
+impl Runner {
+    /// Tells `sink` about the server, and starts to listen.
+    pub(crate) fn start(sampler: Sampler, sink: Arc<dyn Sink>) -> Self {
+        sampler.announce(sink.as_ref());
+        let setup = sampler.setup().clone();
+        let channels = queue::channels(sampler.queues());
+        if let Some(why) = channels.iter().find_map(|channel| channel_problem(channel)) {
+            sink.emit(Event::Note(Note { warn: true, text: format!("can't count wake-ups: {why}") }));
+        }
+        let config = ListenConfig::of_valid(setup.conninfo.clone(), &channels);
+        let listener = Arc::new(Listener::follow(config, sampler.channels(), sink.clone()));
+        let slow = Box::new(SlowSampler::new(setup).beside(sampler.surveys()));
+        Self { sampler: Box::new(sampler), slow, listener, sink }
+    }
+
+    /// From now on, details are read only for what a dashboard shows.
+    pub(crate) fn follow_screen(&mut self) -> Attention {
+        let attention = self.sampler.attention();
+        let slow = SlowSampler::for_dashboard(self.sampler.setup().clone(), attention.clone());
+        *self.slow = slow.beside(self.sampler.surveys());
+        attention
+    }
+
+    /// Watches until it's stopped, and reconnects whenever a session is lost.
+    pub(crate) async fn run(self, controls: Controls) {
+        let Controls { intervals, asks, stop } = controls;
+        let fast = Box::pin(self.sampler.keep_sampling(self.sink.clone(), intervals, stop.clone()));
+        let slow = Box::pin(self.slow.run(self.sink, asks, stop));
+        join!(fast, slow);
+    }
+
+    /// Watches without a screen, until the future is dropped.
+    pub(crate) async fn run_unsteered(self) {
+        let (_running, stop) = watch::channel(false);
+        let intervals = watch::channel(Duration::ZERO).1;
+        self.run(Controls { intervals, asks: mpsc::channel(1).1, stop }).await;
+    }
+
+    /// Watches until `is_enough` says so after a pass. Fails if the session is lost.
+    pub(crate) async fn look(
+        &mut self,
+        depth: Depth,
+        is_enough: impl Fn(Progress) -> bool,
+    ) -> Result<(), QueueError> {
+        let mut began = Instant::now();
+        // Without the second session, only the expensive figures are missing.
+        let connect = async { depth == Depth::All && Box::pin(self.slow.connect()).await.is_ok() };
+        let (samples, has_slow) = join!(pass(&mut self.sampler, self.sink.as_ref()), connect);
+        let depth = if has_slow { Depth::All } else { Depth::Findings };
+        let mut took = began.elapsed();
+        let first_ended = Instant::now();
+        self.read_backlogs(depth, &samples?, true).await;
+        let mut counted = Instant::now();
+        let mut passes = 1;
+        loop {
+            // With many queues, one pass takes so long that each queue's samples are far enough apart without a pause.
+            let has_many = self.sampler.queues().len() > BATCH;
+            let waited = if has_many { began.elapsed() } else { began.elapsed().saturating_sub(took) };
+            let pause = LOOK_INTERVAL.saturating_sub(waited);
+            if is_enough(Progress { passes, lasted: first_ended.elapsed(), next_takes: pause + took }) {
+                return Ok(());
+            }
+            sleep(pause).await;
+            began = Instant::now();
+            let samples = pass(&mut self.sampler, self.sink.as_ref()).await?;
+            took = began.elapsed();
+            passes += 1;
+            if !has_many && counted.elapsed() >= COUNT_EVERY {
+                self.read_backlogs(depth, &samples, false).await;
+                counted = Instant::now();
+            }
+        }
+    }
+
+    async fn read_backlogs(&mut self, depth: Depth, samples: &[Sample], is_full: bool) {
+        let backlogs = match depth {
+            Depth::Findings => Box::pin(self.sampler.read_waiting(samples)).await,
+            Depth::All => Box::pin(self.slow.read(is_full)).await.unwrap_or_default(),
+        };
+        for backlog in backlogs {
+            self.sink.emit(Event::Backlog(Box::new(backlog)));
+        }
+    }
+
+    /// Opens the queues again, and samples them once.
+    pub(crate) async fn read_afresh(&mut self) -> Result<(), QueueError> {
+        reopen(&mut self.sampler, self.sink.as_ref()).await?;
+        pass(&mut self.sampler, self.sink.as_ref()).await.map(drop)
+    }
+}
+
+async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<Vec<Sample>, QueueError> {
+    let mut reopens = 0;
+    let samples = loop {
+        match Box::pin(sampler.sample()).await {
+            Err(Error::Changed(_)) if reopens < MAX_REOPENS => reopen(sampler, sink).await?,
+            read => break read?,
+        }
+        reopens += 1;
+    };
+    for sample in &samples {
+        sink.emit(Event::Sample(Box::new(sample.clone())));
+    }
+    Ok(samples)
+}
+
+async fn reopen(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> {
+    Box::pin(sampler.reopen()).await?;
+    sink.emit(Event::Link(Link::Up(Box::new(sampler.server().clone()))));
+    Ok(())
+}
