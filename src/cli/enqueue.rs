@@ -8,7 +8,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Stdin};
 
 use super::{Connect, Failure, Options, Outcome, open_queues, print, print_err};
 use crate::postgres::{Error, Purpose, Session, sqlstate};
-use crate::queue::{self, NewJob, Queue};
+use crate::queue::{self, NewJob, Queue, Reach};
 use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16, parse_long_time};
 
 #[derive(Debug, Args)]
@@ -50,7 +50,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
         check_json(&args.payload).map_err(|e| Failure::usage(format!("PAYLOAD: {e}")))?;
     }
     let session = Session::connect(&conninfo, Purpose::Command).await?;
-    let queue = choose_queue(open_queues(&conninfo, &session, &profiles).await?)?;
+    let queue = choose_queue(open_queues(&conninfo, &session, &profiles, Reach::Change).await?)?;
     let name = queue.name();
     if args.key.is_some() && !queue.has_key() {
         return Err(Failure::usage(format!(

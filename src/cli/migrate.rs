@@ -11,6 +11,7 @@ use crate::doctor;
 use crate::model::Standing;
 use crate::postgres::{Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue;
+use crate::queue::Reach;
 use crate::queue::profile::Profile;
 use crate::text::{printable_sql, quote_literal};
 
@@ -78,7 +79,7 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
                 .map(|name| Profile::find(name).map_err(Failure::failed))
                 .collect::<Result<_, _>>()?;
         }
-        for queue in open_queues(&conninfo, &session, &chosen).await? {
+        for queue in open_queues(&conninfo, &session, &chosen, Reach::Change).await? {
             queue::mark_scratch(&session, &queue).await?;
             print(&format!("queue {} is marked as scratch\n", queue.name()))?;
         }

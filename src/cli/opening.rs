@@ -31,8 +31,9 @@ pub(super) async fn open_queues(
     conninfo: &Conninfo,
     session: &Session,
     profiles: &[Profile],
+    reach: queue::Reach,
 ) -> Result<Vec<Queue>, Failure> {
-    let found = queue::find_queues(session, profiles, &[]).await;
+    let found = queue::find_within(session, profiles, &[], reach).await;
     // If there's no queue, the failure names such releases.
     if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
         print_warnings(&queue::release_warnings(session, profiles).await);

@@ -12,7 +12,7 @@ use super::{
 use crate::model::JobAction;
 use crate::postgres::{Purpose, Session};
 use crate::queue::profile::{BUILTIN, Profile};
-use crate::queue::{self, CheckedStatement, Queue};
+use crate::queue::{self, CheckedStatement, Queue, Reach};
 use crate::text::{clean, counted, quote_shell};
 
 #[derive(Debug, Args)]
@@ -114,7 +114,7 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     let session = Session::connect(&conninfo, Purpose::Stats).await?;
     let profiles = options.profiles()?;
     report_mistakes(&session, &profiles, args.json).await?;
-    let queues = open_queues(&conninfo, &session, &profiles).await?;
+    let queues = open_queues(&conninfo, &session, &profiles, Reach::Read).await?;
     let (mut is_refused, mut values) = (false, Vec::new());
     for queue in &queues {
         let statements = queue.check(&session).await?;

@@ -20,8 +20,9 @@ use std::sync::Arc;
 pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{Exceptions, by_case};
 pub(crate) use discover::{
-    Candidates, CatalogStamp, Draft, Found, LeaseDoubt, Listing, SECOND_LOOK, find_mistakes, find_queues,
-    list_queues, open_named, release_warnings, skipped_tables, unsupported_releases,
+    Candidates, CatalogStamp, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK, find_mistakes,
+    find_queues, find_within, list_queues, open_beyond_reach, open_named, release_warnings, skipped_tables,
+    unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};

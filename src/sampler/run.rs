@@ -109,7 +109,7 @@ impl Sampler {
         self.open.session.left_out()
     }
 
-    /// The libraries' tables that are read only if somebody names them.
+    /// The libraries' tables that couldn't be opened.
     pub(crate) fn skipped_tables(&self) -> Vec<Profile> {
         self.open.skipped_tables()
     }
@@ -120,7 +120,7 @@ impl Sampler {
         let describe = |profile: &Profile| {
             let table = profile.typed_table();
             let name = profile.name.split(':').next().unwrap_or_default();
-            format!("{table} is a queue, too, but isn't read without --profile {name}")
+            format!("{table} is a queue, too, but can't be read; --profile {name} shows why")
         };
         let all = self.skipped_tables();
         let rest = (all.len() > NAMED).then(|| format!("more such tables: {}", all.len() - NAMED));

@@ -305,7 +305,7 @@ async fn open_queues(
     if !names.is_empty() {
         return queue::open_named(session, profiles, names).await;
     }
-    let found = queue::find_queues(session, profiles, &[]).await?;
+    let found = queue::find_within(session, profiles, &[], queue::Reach::Change).await?;
     if let Some(text) = crate::model::describe_unlisted(found.listing.unlisted) {
         sink.emit(Event::Note(Note { warn: true, text }));
     }

@@ -48,13 +48,48 @@ async fn a_name_that_no_job_has_gets_a_warning() {
 }
 
 #[tokio::test]
-async fn a_library_that_isnt_read_is_named_and_a_fleet_reads_it() {
+async fn commands_that_only_read_see_every_known_queue() {
     let db = late_laravel().await;
     assert_eq!(pgwake(&db, &["migrate"]).code, 0);
-    for ran in [check(&db, &[]), pgwake(&db, &["status"]), pgwake(&db, &["metrics", "--once"])] {
-        assert_eq!(ran.err.matches("--profile laravel").count(), 1, "{ran:?}");
+    let checked = check(&db, &[]);
+    assert_eq!(checked.code, 2, "{checked:?}");
+    let status = pgwake(&db, &["status"]);
+    assert!(status.out.find("outbox").unwrap() < status.out.find("laravel").unwrap(), "{status:?}");
+    for ran in [checked, status, pgwake(&db, &["metrics", "--once"]), pgwake(&db, &["job", "1"])] {
+        assert!(ran.out.contains("laravel") && !ran.err.contains("laravel"), "{ran:?}");
     }
     let only_this = format!("--fleet={}", db.name);
     let fleet = check(&db, &["--each-database", &only_this]);
     assert!(fleet.code == 2 && fleet.out.contains("laravel"), "{fleet:?}");
+}
+
+#[tokio::test]
+async fn an_own_queue_keeps_a_name_that_a_library_has_too() {
+    let db = late_laravel().await;
+    assert_eq!(pgwake(&db, &["migrate", "--queue", "laravel"]).code, 0);
+    let ran = pgwake(&db, &["job", "1"]);
+    assert!(ran.out.starts_with("laravel:public: "), "{ran:?}");
+}
+
+#[tokio::test]
+async fn a_change_says_which_of_two_jobs_with_one_id_is_meant() {
+    const HINT: &str = "for job 1 of laravel, add --profile laravel";
+    let db = late_laravel().await;
+    let session = db.connect().await;
+    run(&session, "update jobs set available_at = available_at + 86400").await;
+    assert_eq!(pgwake(&db, &["migrate"]).code, 0);
+    let missed = pgwake(&db, &["job", "run-now", "1", "--yes"]);
+    assert!(missed.code == 1 && missed.err.contains(HINT), "{missed:?}");
+
+    run(
+        &session,
+        "insert into pgwake.jobs (job_type, payload, run_at) values ('mail', '{}', now() + '1 day')",
+    )
+    .await;
+    for how in ["--dry-run", "--yes"] {
+        let ran = pgwake(&db, &["job", "run-now", "1", how]);
+        assert!(ran.code == 0 && ran.out.contains(&format!("(in queue jobs; {HINT})")), "{ran:?}");
+    }
+    let other = pgwake(&db, &["job", "1", "--profile", "laravel", "--json"]);
+    assert!(other.out.contains(r#""state": "scheduled""#), "{other:?}");
 }

@@ -52,7 +52,7 @@ async fn beside_a_known_queue_a_guess_is_only_mentioned() {
 }
 
 #[tokio::test]
-async fn beside_a_known_queue_scripts_reach_a_frameworks_table_only_by_name() {
+async fn beside_a_known_queue_scripts_change_a_frameworks_table_only_by_name() {
     let delayed_job = "
 create table delayed_jobs (
   id bigserial primary key, priority int not null default 0, attempts int not null default 0,
@@ -62,7 +62,7 @@ insert into delayed_jobs (attempts, run_at, failed_at) values (25, '2020-01-01',
     assert_eq!(Own::new(delayed_job).await.queue(&[])["queue"], "delayed-job");
     let own = Own { db: migrated().await };
     own.execute(delayed_job).await;
-    assert_eq!(own.queues(&[]).len(), 2);
+    assert_eq!(own.queues(&[]).len(), 3);
     own.run(&["job", "retry", "--all", "--yes", "--live"]);
     assert_eq!(own.text("select count(failed_at) from delayed_jobs").await, "1");
     assert_eq!(own.queue(&["--profile", "delayed-job"])["failed"]["value"], 1);

@@ -47,8 +47,8 @@ pub fn libraries() -> String {
          release, retry, give up and run jobs the way the library does it. It never adds jobs. Where no action could be \
          compared with the library, pgwake only watches. For a table that isn't listed here, see [your own table](profiles.md).\n\n\
          The profiles from `{first_new}` on in this table are careful about scripts: in a database that also has one of the \
-         others, or pgwake's own queues, commands use them only with `--profile NAME` or `--queue NAME`, and warn otherwise. \
-         The dashboard and a fleet show them all.\n\n\
+         others, or pgwake's own queues, commands change their jobs only with `--profile NAME` or `--queue NAME`. \
+         The dashboard and commands that only read see them all.\n\n\
          | library | `--profile` | tested with | table | a lease ends | wake-ups | late result | release | retry | give up | run now |\n\
          |---|---|---|---|---|---|---|---|---|---|---|\n",
         libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect::<BTreeSet<_>>().len()

@@ -78,9 +78,7 @@ pub(super) fn load_options(
 pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs) -> Outcome {
     let start = Instant::now();
     let options = load_options(connect, text, args)?;
-    let mut sampler = options.watch_setup()?;
-    // A person sees every known table. Only scripts are kept to those that they saw before.
-    sampler.profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
+    let sampler = options.watch_setup()?;
     let Prepared { setup, network } = prepare(&options, args, sampler)?;
     let mut screen = settings::screen_options(&options.config, &args.appearance, start);
     screen.notes.extend(connect.uses_database_url.then(|| super::database_url::IS_USED.to_owned()));

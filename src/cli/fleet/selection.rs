@@ -68,7 +68,7 @@ impl Selection {
         selection.title = if pattern == "*" { String::new() } else { clean(pattern) };
         if args.each_database {
             let target = options.target.clone();
-            let profiles = profiles(options)?;
+            let profiles = options.profiles()?.into();
             let conninfo = options.conninfo()?;
             let name = target.as_ref().map_or_else(|| conninfo.server(), |target| target.name.clone());
             selection.title = format!("{name} {}", selection.title).trim_end().to_owned();
@@ -77,13 +77,14 @@ impl Selection {
             return Ok(selection);
         }
         ensure_no_place(&options.connect, options.text.as_deref())?;
-        let mut known = HashMap::from([(Vec::new(), profiles(options)?)]);
+        let mut known: HashMap<_, Arc<[Profile]>> =
+            HashMap::from([(Vec::new(), options.profiles()?.into())]);
         for wanted in matching_targets(&options.config, pattern)? {
             let Some(target) = wanted.target.clone() else { continue };
             let options = Options { target: Some(target.clone()), ..options.clone() };
             let resolved = options.quiet_conninfo().and_then(|conninfo| {
                 if !known.contains_key(&target.profiles) {
-                    known.insert(target.profiles.clone(), profiles(&options)?);
+                    known.insert(target.profiles.clone(), options.profiles()?.into());
                 }
                 Ok((conninfo, known[&target.profiles].clone()))
             });
@@ -151,13 +152,6 @@ impl Selection {
             sink.emit(&member.name, FleetEvent::Failed(outage.clone()));
         }
     }
-}
-
-/// No script from before a library was known can watch a fleet, so every library counts.
-fn profiles(options: &Options) -> Result<Arc<[Profile]>, Failure> {
-    let mut profiles = options.profiles()?;
-    profiles.iter_mut().for_each(|profile| profile.is_newly_known = false);
-    Ok(profiles.into())
 }
 
 fn parts(pattern: &str) -> impl Iterator<Item = &str> {

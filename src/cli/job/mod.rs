@@ -4,6 +4,7 @@ mod failures;
 mod leases;
 pub(super) mod operation;
 mod progress_line;
+mod same_ids;
 
 use chrono::{DateTime, Utc};
 use clap::{Args, Subcommand};

@@ -8,12 +8,13 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
 use super::progress_line::ProgressLine;
+use super::same_ids::SameIds;
 use crate::cli::signals::QuitSignals;
 use crate::cli::{Connect, Failure, Options, Outcome, open_queues, print, print_err, print_warnings};
 use crate::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Which};
 use crate::operations::{Operator, audit_path};
 use crate::postgres::{Purpose, Session};
-use crate::queue::Queue;
+use crate::queue::{Queue, Reach};
 use crate::text::{clean, count, counted, parse_long_time};
 
 #[derive(Debug, Default, Args)]
@@ -177,7 +178,8 @@ async fn run_each(
     let conninfo = options.conninfo()?;
     let session = Session::connect(&conninfo, Purpose::Command).await?;
     let profiles = options.profiles()?;
-    let queues = open_queues(&conninfo, &session, &profiles).await?;
+    let queues = open_queues(&conninfo, &session, &profiles, Reach::Change).await?;
+    let same_ids = Box::pin(SameIds::find(&session, &profiles, &queues, &args.ids)).await?;
     let queues = match queues.as_slice() {
         several if several.len() > 1 && jobs.is_empty() && args.yes && !args.dry_run => {
             return Err(Failure::usage(format!(
@@ -186,7 +188,8 @@ async fn run_each(
             )));
         }
         several if several.len() > 1 && !jobs.is_empty() => {
-            vec![find_queue_with_jobs(&command, &session, several, jobs).await?]
+            let found = find_queue_with_jobs(&command, &session, several, jobs).await;
+            vec![found.map_err(|failure| Failure { notes: same_ids.hints(), ..failure })?]
         }
         all => all.to_vec(),
     };
@@ -222,11 +225,12 @@ async fn run_each(
         if is_list && args.yes && !std::io::stdout().is_terminal() {
             progress.begin((all.len() - left - 1) as u64, all.len() as u64);
         }
-        let acted = act(&mut operator, &mut signals, &progress, operation, &place, word, args).await;
+        let wording = Wording { word, place: &place, which: &same_ids.which_job(operation) };
+        let acted = act(&mut operator, &mut signals, &progress, operation, wording, args).await;
         progress.end();
         match acted {
             Ok(()) => {}
-            Err(Some(why)) => failures.push(format!("{about}{why}")),
+            Err(Some(why)) => failures.push(format!("{about}{why}{}", wording.which)),
             Err(None) => {
                 print_warnings(&failures);
                 match left + 1 == all.len() {
@@ -250,14 +254,23 @@ fn not_tried(left: usize, all: usize) -> String {
     format!("stopped; {left} not tried, after {tried} of {}", count(all as u64))
 }
 
+#[derive(Clone, Copy)]
+struct Wording<'a> {
+    /// The verb.
+    word: &'a str,
+    /// Begins a line with the queue's name, if there are several queues.
+    place: &'a str,
+    /// See [`SameIds::which_job`].
+    which: &'a str,
+}
+
 /// Previews, confirms and runs an operation. Returns `Err(None)` if a quit signal arrives before the operation starts.
 async fn act(
     operator: &mut Operator,
     signals: &mut QuitSignals,
     progress: &ProgressLine,
     operation: &Operation,
-    place: &str,
-    word: &str,
+    Wording { word, place, which }: Wording<'_>,
     args: &OperationArgs,
 ) -> Result<(), Option<String>> {
     let say = |text: String| print(&text).map_err(|e| Some(e.line));
@@ -281,7 +294,10 @@ async fn act(
         None => {}
     }
     if args.dry_run {
-        return say(format!("{place}would {word} {}\n{} {warnings}\n", preview.target, preview.effect));
+        return say(format!(
+            "{place}would {word} {}{which}\n{} {warnings}\n",
+            preview.target, preview.effect
+        ));
     }
     if args.yes {
         if preview.typed_confirmation.is_some() && !args.live {
@@ -291,7 +307,8 @@ async fn act(
         let (what, answer) =
             preview.typed_confirmation.clone().unwrap_or_else(|| ("yes".to_owned(), "yes".to_owned()));
         let (target, effect) = (&preview.target, &preview.effect);
-        let question = format!("{place}{word} {target}? {effect} {warnings}\nType {what} to confirm: ");
+        let question =
+            format!("{place}{word} {target}{which}? {effect} {warnings}\nType {what} to confirm: ");
         let asked = tokio::task::spawn_blocking(move || ask_line(&question));
         let given = tokio::select! {
             given = asked => given.map_err(|e| e.to_string())?.map_err(|e| e.line)?,
@@ -318,7 +335,7 @@ async fn act(
     if !ended.ok {
         return Err(Some(ended.text));
     }
-    print(&format!("{}: {}\n", ended.queue, ended.text))
+    print(&format!("{}: {}{which}\n", ended.queue, ended.text))
         .map_err(|e| Some(format!("{}; {}", ended.text, e.line)))
 }
 

@@ -13,7 +13,12 @@ pub(in crate::cli) fn same_queue(connect: &Connect, settings: &[Setting], queue:
     let of_name = queue.split(':').next().filter(|name| Profile::find(name).is_ok());
     let profile = given_profile.or(of_name);
     let shown = queue;
-    let queue = connect.queue.as_deref().or(Some(queue).filter(|_| profile.is_none()));
+    // The profile alone would lead to the current release's table, and not to an older one beside it.
+    let may_be_older = queue.split_once(':').is_some_and(|(library, _)| {
+        let builtin = crate::queue::profile::all_builtin();
+        builtin.iter().any(|p| p.usual_name() == library && p.name != library)
+    });
+    let queue = connect.queue.as_deref().or((profile.is_none() || may_be_older).then_some(queue));
     let target = connect.dbname.as_deref().filter(|text| text.starts_with('@'));
     let dbname = target.map_or_else(|| conninfo_text(settings), str::to_owned);
     let choice = match connect.table.iter().find(|table| clean(table) == shown) {

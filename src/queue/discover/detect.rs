@@ -17,6 +17,15 @@ pub(crate) struct Found {
     pub listing: Listing,
 }
 
+/// Which queues a search opens.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Every known queue.
+    Read,
+    /// Newly known tables only in a database without other queues, so that an upgrade doesn't let a script change more.
+    Change,
+}
+
 /// Opens the queues of the given profiles, in their order. Without profiles, opens all that exist. A library's
 /// profile opens every table of its kind, up to [`MAX_QUEUES`](crate::model::MAX_QUEUES).
 ///
@@ -34,9 +43,19 @@ pub(crate) async fn find_queues(
     profiles: &[Profile],
     before: &[Queue],
 ) -> Result<Found, QueueError> {
+    find_within(session, profiles, before, Reach::Read).await
+}
+
+/// [`find_queues`], for a caller that may change jobs.
+pub(crate) async fn find_within(
+    session: &Session,
+    profiles: &[Profile],
+    before: &[Queue],
+    reach: Reach,
+) -> Result<Found, QueueError> {
     let profiles = &or_builtin(profiles);
     let listing = Listing::read(session, profiles, &[]).await?;
-    let mut queues = open_listed(session, profiles, &listing, before, &[]).await?;
+    let mut queues = open_listed(session, profiles, &listing, before, &[], reach).await?;
     if queues.is_empty() || chosen_queue(profiles).is_some() {
         let is_found = |old: &&Queue| {
             let relation = old.profile().relation();
@@ -56,23 +75,45 @@ pub(crate) async fn open_named(
 ) -> Result<Vec<Queue>, QueueError> {
     let profiles = &or_builtin(profiles);
     let listing = Listing::read(session, profiles, names).await?;
-    open_listed(session, profiles, &listing, &[], names).await
+    open_listed(session, profiles, &listing, &[], names, Reach::Read).await
 }
 
 pub(crate) async fn list_queues(session: &Session, profiles: &[Profile]) -> Result<Listing, Error> {
     Listing::read(session, &or_builtin(profiles), &[]).await
 }
 
-/// The profiles of the newly known tables that a search has left out beside the `open` queues.
+/// The profiles of the libraries' tables that a search couldn't open beside the `open` queues.
 pub(crate) fn skipped_tables(listing: &Listing, profiles: &[Profile], open: &[Queue]) -> Vec<Profile> {
     let profiles = &or_builtin(profiles);
     if !is_search(profiles) || chosen_queue(profiles).is_some() {
         return Vec::new();
     }
+    unopened_tables(listing, profiles, open)
+}
+
+/// Opens the queues that [`Reach::Change`] has left out beside the `open` ones, as far as this role can read them.
+pub(crate) async fn open_beyond_reach(
+    session: &Session,
+    profiles: &[Profile],
+    open: &[Queue],
+) -> Result<Vec<Queue>, Error> {
+    let is_named = open.iter().any(|queue| {
+        Some(queue.name()) == chosen_queue(profiles) && queue.profile().library_name().is_none()
+    });
+    if !is_search(profiles) || is_named {
+        return Ok(Vec::new());
+    }
+    let listing = Listing::read(session, profiles, &[]).await?;
+    let mut tables = unopened_tables(&listing, profiles, open);
+    tables.retain(|table| table.is_newly_known);
+    Ok(open_each(session, tables).await.into_iter().flatten().collect())
+}
+
+fn unopened_tables(listing: &Listing, profiles: &[Profile], open: &[Queue]) -> Vec<Profile> {
     let is_open =
         |profile: &Profile| open.iter().any(|queue| queue.profile().relation() == profile.relation());
     let found = listing.library_tables(profiles).into_iter().map(|table| table.profile);
-    found.filter(|profile| profile.is_newly_known && !is_open(profile)).collect()
+    found.filter(|profile| !is_open(profile)).collect()
 }
 
 fn or_builtin(profiles: &[Profile]) -> Cow<'_, [Profile]> {
@@ -89,6 +130,7 @@ async fn open_listed(
     listing: &Listing,
     before: &[Queue],
     only: &[String],
+    reach: Reach,
 ) -> Result<Vec<Queue>, QueueError> {
     let is_wanted = |profile: &Profile| only.is_empty() || only.contains(&profile.name);
     let tables = listing.library_tables(profiles);
@@ -97,7 +139,7 @@ async fn open_listed(
         let plain = profiles.iter().filter(|p| p.library.is_none() && p.only_queue.is_none()).cloned();
         let plain = plain.chain(listing.own_profiles()).filter(is_wanted).collect();
         let tables = tables.into_iter().map(|table| table.profile).filter(is_wanted).collect();
-        return open_existing(session, plain, tables, chosen_queue(profiles).is_some()).await;
+        return open_existing(session, plain, tables, chosen_queue(profiles).is_some(), reach).await;
     }
     let mut required = Vec::new();
     let mut missing = Vec::new();
@@ -155,6 +197,7 @@ async fn open_existing(
     plain: Vec<Profile>,
     mut tables: Vec<Profile>,
     is_chosen: bool,
+    reach: Reach,
 ) -> Result<Vec<Queue>, QueueError> {
     let mut queues = Vec::new();
     let mut refused = None;
@@ -184,7 +227,10 @@ async fn open_existing(
     }
     let taken: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     tables.retain(|table| !taken.contains(&table.relation()));
-    if !queues.is_empty() || refused.is_some() || tables.iter().any(|table| !table.is_newly_known) {
+    tables.sort_by_key(|table| table.is_newly_known);
+    let has_others =
+        !queues.is_empty() || refused.is_some() || tables.iter().any(|table| !table.is_newly_known);
+    if reach == Reach::Change && has_others {
         tables.retain(|table| !table.is_newly_known);
     }
     for opened in open_each(session, tables).await {

@@ -19,7 +19,9 @@ pub(crate) use catalog_stamp::CatalogStamp;
 pub use check_plans::CheckedStatement;
 pub(super) use complete::Completed;
 pub use detect::open_all;
-pub(crate) use detect::{Found, find_queues, list_queues, open_named, skipped_tables};
+pub(crate) use detect::{
+    Found, Reach, find_queues, find_within, list_queues, open_beyond_reach, open_named, skipped_tables,
+};
 pub(crate) use listing::Listing;
 pub use open::{Problem, QueueError};
 pub use recognize::read_table_shape;

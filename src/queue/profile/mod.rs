@@ -88,7 +88,7 @@ pub struct Profile {
     #[doc(hidden)]
     #[serde(skip)]
     pub layout: Option<Box<Layout>>,
-    /// Whether a search opens it only in a database without other queues, so that older scripts don't reach further.
+    /// Whether it's listed after other queues, and a command that changes jobs must name it if there are any.
     #[doc(hidden)]
     #[serde(skip)]
     pub is_newly_known: bool,
