@@ -221,13 +221,15 @@ async fn a_locked_or_missing_table_is_reported_until_it_is_back() {
     screen.wait_for("● listening");
     let client = db.connect().await;
     client.batch_execute("begin; lock table pgwake.jobs in access exclusive mode").await.unwrap();
-    screen.wait_for("locked");
+    // The events below the verdict and the vitals may keep either word.
+    let says = |text: &str, word: &str| text.split('╭').next().unwrap().contains(word);
+    screen.wait("the lock", |t| says(t, "locked"));
     client.batch_execute("rollback").await.unwrap();
-    screen.wait("live again", |t| t.contains("NOTIFY queue") && !t.contains("locked"));
+    screen.wait("live again", |t| says(t, "NOTIFY queue") && !says(t, "locked"));
     client.batch_execute("alter table pgwake.jobs rename to jobs_gone").await.unwrap();
     screen.wait_for("missing");
     client.batch_execute("alter table pgwake.jobs_gone rename to jobs").await.unwrap();
-    screen.wait("live again", |t| t.contains("NOTIFY queue") && !t.contains("missing"));
+    screen.wait("live again", |t| says(t, "NOTIFY queue") && !says(t, "missing"));
 }
 
 /// What a terminal sends for a key.
