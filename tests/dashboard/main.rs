@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+#[path = "../support/exporter.rs"]
+mod exporter;
 #[path = "../support/fixtures.rs"]
 mod fixtures;
 #[path = "../support/fleet.rs"]
@@ -16,6 +18,7 @@ mod fleet;
 mod guessed;
 mod jobs;
 mod on_call;
+mod one_watch;
 mod replay;
 mod screen;
 mod shell;
