@@ -62,6 +62,10 @@ async fn names_of_63_bytes_with_quotes_dots_and_placeholders_work() {
     assert_eq!(status["channel"], long("channel").as_str());
     let worked = on(&["work", "--handler", "exec", "--until-empty", "--", "sh", "-c", "exit 1"]);
     assert_eq!(worked.code, 0, "{worked:?}");
+    let relation = format!("{}.{}", quote_ident(&long("schema")), quote_ident(&long("table")));
+    // On a busy machine, the first retry may be due already.
+    let later = format!("update {relation} set {} = now() + interval '1 hour'", quote_ident(&long("due")));
+    run(&client, &later).await;
     let retry = on(&["run-now", "1", "--yes"]);
     assert_eq!(retry.code, 0, "{retry:?}");
     let gave_up = on(&["give-up", "1", "--yes"]);
@@ -71,7 +75,6 @@ async fn names_of_63_bytes_with_quotes_dots_and_placeholders_work() {
     assert_eq!(again.code, 0, "{again:?}");
     let worked = on(&["work", "--handler", "exec", "--until-empty", "--", "true"]);
     assert_eq!(worked.code, 0, "{worked:?}");
-    let relation = format!("{}.{}", quote_ident(&long("schema")), quote_ident(&long("table")));
     let state = format!("select {} from {relation}", quote_ident(&long("state")));
     assert_eq!(ask(&client, &state).await.as_deref(), Some("over"));
     let doctor = on(&["doctor", "--json"]);
