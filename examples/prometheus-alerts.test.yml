@@ -23,7 +23,7 @@ tests:
   - name: a queue whose waiting jobs stay unknown
     interval: 1m
     input_series:
-      - series: pgwake_waiting_unknown{instance="a", queue="oban"}
+      - series: pgwake_health_unknown{instance="a", queue="oban"}
         values: "0 1x20"
     alert_rule_test:
       - eval_time: 10m
@@ -34,7 +34,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, queue: oban }
             exp_annotations:
-              summary: "oban: pgwake can't tell whether jobs are late"
+              summary: "oban: pgwake can't tell whether work gets done"
               description: Run `pgwake check`. It says why, and names the index if one is missing.
               runbook: pgwake runbook oldest-ready
   - name: an exporter that is gone

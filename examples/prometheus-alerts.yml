@@ -40,12 +40,12 @@ groups:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeBlind
-        expr: pgwake_waiting_unknown == 1
+        expr: pgwake_health_unknown == 1
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: pgwake can't tell whether jobs are late"
+          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: pgwake can't tell whether work gets done"
           description: Run `pgwake check`. It says why, and names the index if one is missing.
           runbook: pgwake runbook oldest-ready
       - alert: PgwakeNotListening

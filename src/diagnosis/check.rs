@@ -8,6 +8,7 @@ use super::Tracker;
 use super::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
 use super::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use super::findings::{FINDINGS, is_of_all_databases, is_server_wide};
+use super::health::Answer;
 use super::range::Range;
 use crate::model::{Clients, Quality, Reading, Sample, Trouble, describe_unlisted};
 use crate::text::without_secrets;
@@ -73,7 +74,7 @@ pub(crate) fn check_listed(
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
     let text = if problems.is_empty() {
-        samples.iter().map(describe_healthy).collect::<Vec<_>>().join(", ")
+        samples.iter().map(|sample| describe_healthy(sample, tracker)).collect::<Vec<_>>().join(", ")
     } else {
         problems.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(", ")
     };
@@ -106,23 +107,22 @@ pub(super) fn find_problems(
                 problems.all.truncate(known);
             }
         }
-        check_blind_spots(sample, tracker, &mut problems);
+        check_health(sample, tracker, &mut problems);
     }
     (problems, data)
 }
 
-/// Without the number and the age of the waiting jobs, the queue is unknown. Other gaps are only named.
-fn check_blind_spots(sample: &Sample, tracker: &Tracker, problems: &mut Problems) {
-    let counts = &sample.counts;
-    if let Some(spot) = tracker.facts(sample).blind_spot() {
-        problems.add_unknown(format!("{} {}", sample.queue, spot.figure), &spot.why);
-    } else if !sample.vitals.oldest_ready.is_current() && counts.ready.current() != Some(&0) {
-        problems.unseen.insert("how long jobs wait");
-    }
-    for (count, what) in [(&counts.running, "running jobs"), (&counts.failed, "failed jobs")] {
-        if count.is_skipped() {
-            problems.unseen.insert(what);
+/// What pgwake didn't get makes the queue unknown. Other gaps are only named.
+fn check_health(sample: &Sample, tracker: &Tracker, problems: &mut Problems) {
+    for answer in tracker.facts(sample).health().answers() {
+        match answer {
+            Answer::NotGot { what, why } => problems.add_unknown(format!("{} {what}", sample.queue), why),
+            Answer::NotRecorded(unseen) => _ = problems.unseen.insert(unseen),
+            Answer::TooEarly(_) | Answer::Yes(_) | Answer::Idle => {}
         }
+    }
+    if sample.counts.failed.is_skipped() {
+        problems.unseen.insert("failed jobs");
     }
 }
 
@@ -131,7 +131,7 @@ fn lacks_sessions(finding: &Finding, judged: &Judged) -> bool {
     match judged.gap {
         Some(Gap::HiddenSessions) => true,
         Some(Gap::NoPrivilege) => finding.needs == Needs::Sessions,
-        Some(Gap::ShortLook) | None => false,
+        None => false,
     }
 }
 
@@ -174,9 +174,6 @@ fn check_findings(
             }
             Verdict::Unknown(why) => {
                 problems.add_unknown(format!("{}: can't check {:?}:", sample.queue, finding.title), why);
-            }
-            Verdict::NotApplicable(_) if judged.gap == Some(Gap::ShortLook) => {
-                problems.unseen.insert("whether jobs get done in so short a look");
             }
             Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) | Verdict::Skipped(_) => {}
         }
@@ -282,7 +279,7 @@ pub fn line(level: Level, text: &str) -> String {
     format!("PGWAKE {} - {text}", level.word().to_uppercase())
 }
 
-fn describe_healthy(s: &Sample) -> String {
+fn describe_healthy(s: &Sample, tracker: &Tracker) -> String {
     let ready = &s.counts.ready;
     let oldest = &s.vitals.oldest_ready;
     let mut text = match ready.current() {
@@ -291,6 +288,9 @@ fn describe_healthy(s: &Sample) -> String {
     };
     if let Some(Some(seconds)) = oldest.current() {
         text += &format!(", oldest {}{}s", oldest.quality().mark(), short(*seconds));
+    }
+    if let Some(doubt) = tracker.facts(s).health().too_early() {
+        text += &format!(" ({doubt})");
     }
     text
 }

@@ -266,8 +266,6 @@ pub(super) enum Gap {
     NoPrivilege,
     /// The culprit may be among the sessions that this role can't see.
     HiddenSessions,
-    /// Finished jobs leave no trace, and pgwake hasn't watched for long enough.
-    ShortLook,
 }
 
 /// A firing alert can only end when its value is below this share of the limit.

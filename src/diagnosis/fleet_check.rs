@@ -17,6 +17,7 @@ const NAMED: usize = 12;
 pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, String) {
     let view = fleet.view(mono);
     let (mut problems, mut unseen, mut servers) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    let mut too_early = Vec::new();
     for database in fleet.databases() {
         let Some(watch) = database.current(mono) else { continue };
         let with_server = servers.insert(&database.member.server);
@@ -24,10 +25,18 @@ pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, S
         let name = &database.member.name;
         problems.extend(found.all.into_iter().map(|(level, text)| (level, format!("{name} / {text}"))));
         unseen.extend(found.unseen);
+        for sample in watch.newest() {
+            if let Some(doubt) = watch.facts(sample).health().too_early() {
+                too_early.push((Level::Ok, format!("{name} / {}: {doubt}", sample.queue)));
+            }
+        }
     }
     problems.extend(view.rows.iter().filter_map(describe_unread).map(|text| (Level::Unknown, text)));
     if view.queues == 0 && problems.is_empty() {
         problems.push((Level::Unknown, "found no job queue".to_owned()));
+    }
+    if problems.is_empty() {
+        problems = too_early;
     }
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);

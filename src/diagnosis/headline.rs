@@ -5,14 +5,15 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
+use super::health::{Answer, WAITS};
 use super::onset::{self, Watched};
 use super::series::Series;
 use super::since::Since;
-use crate::model::{ErrorDetails, LinkState, Quality, Trouble};
-use crate::text::{age, ago, clean, counted, rate};
+use crate::model::{ErrorDetails, LinkState, Trouble};
+use crate::text::{age, ago, clean, rate};
 
-/// Jobs that have been ready for longer than this many seconds count as waiting.
-const WAITS: f64 = 3.0;
+/// This many ready jobs are a backlog, however young they are.
+const BACKLOG: u64 = 100;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Inputs<'a> {
@@ -179,69 +180,53 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     if let Some(spot) = facts.blind_spot() {
         return unknown(format!("{text} ready, wait time unknown: {} · {rates}", spot.why));
     }
-    if *waiting == 0 {
-        let running = match facts.at_work().unwrap_or(0) {
-            0 => String::new(),
-            _ if s.counts.running.quality() != Quality::Exact => {
-                format!("{} running · ", quantity(&s.counts.running).unwrap_or_default())
-            }
-            running => format!("{} running · ", counted(running, "job")),
-        };
-        let next = match s.next_scheduled.current() {
-            Some(Some(seconds)) => format!("next scheduled in {}", age(*seconds)),
-            Some(None) if s.counts.scheduled.current().is_some_and(|n| *n > 0) => {
-                "scheduled jobs will never become due".to_owned()
-            }
-            Some(None) => "nothing scheduled".to_owned(),
-            None => "next unknown".to_owned(),
-        };
-        return answer("healthy", Level::Ok, "healthy", format!("{rates} · {running}{next}"));
+    let health = facts.health();
+    // Without a backlog, the line fits into 80 columns.
+    let has_backlog = *waiting >= BACKLOG || facts.oldest() >= WAITS;
+    let end = if has_backlog { facts.forecast() } else { None };
+    let mut parts = Vec::new();
+    if has_backlog {
+        parts.extend([rates.clone(), facts.waiting()]);
+        parts.extend(end.clone());
+    } else if done.is_some() {
+        parts.push(format!("{} done", facts.done_text(done)));
     }
-    let oldest = &s.vitals.oldest_ready;
-    if !oldest.is_current() && done.is_none_or(|done| done <= 0.0) {
-        let why = oldest.trouble().map_or_else(|| "not read yet".to_owned(), ToString::to_string);
+    if health.starts == Answer::Idle {
+        parts
+            .push(if health.ends == Answer::Idle { "none waits or runs" } else { "none waits" }.to_owned());
+    }
+    parts.extend(health.answers().into_iter().filter_map(Answer::text));
+    if health.answers() == [&Answer::Idle; 3] {
+        parts.push(next_scheduled(facts));
+    }
+    let detail = parts.join(" · ");
+    let is_none_done = done.is_none_or(|done| done <= 0.0);
+    if *waiting > 0
+        && is_none_done
+        && let Some(why) = s.vitals.oldest_ready.trouble()
+    {
         return unknown(format!("{text} ready, wait time unknown: {why} · {rates}"));
     }
-    if facts.oldest() >= WAITS && done.is_none_or(|done| done <= 0.0) {
-        return match why_waiting_is_normal(facts) {
-            Some(why) => answer("healthy", Level::Ok, "healthy", format!("{} · {why}", facts.waiting())),
-            None => {
-                let unseen = if facts.is_short_look() {
-                    " · a short look can't tell whether others get done"
-                } else {
-                    ""
-                };
-                let detail = format!("{} · {rates}{unseen}", facts.waiting());
-                answer("waiting", Level::Unknown, "waiting", detail)
-            }
-        };
+    if health.is_unknown() {
+        return unknown(detail);
     }
-    let end = facts.forecast();
-    let detail = format!(
-        "{rates} · {}{}",
-        facts.waiting(),
-        end.as_ref().map_or_else(String::new, |end| format!(" · {end}"))
-    );
+    if facts.oldest() >= WAITS && is_none_done && matches!(health.starts, Answer::TooEarly(_)) {
+        return answer("waiting", Level::Unknown, "waiting", detail);
+    }
     if end.is_some() && facts.oldest() > facts.shortest_patience(None) {
         return answer("catching-up", Level::Ok, "catching up", detail);
     }
     answer("healthy", Level::Ok, "healthy", detail)
 }
 
-/// Why it's no problem that jobs wait and none finishes, by the queue's own past or the user's word.
-fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
-    if facts.starts_on_demand(facts.lateness().job_type) {
-        return Some("workers start on demand".to_owned());
+fn next_scheduled(facts: Facts<'_>) -> String {
+    let sample = facts.sample;
+    match sample.next_scheduled.current() {
+        Some(Some(seconds)) => format!("next scheduled in {}", age(*seconds)),
+        Some(None) if sample.counts.scheduled.current().is_some_and(|n| *n > 0) => {
+            "scheduled jobs will never become due".to_owned()
+        }
+        Some(None) => "nothing scheduled".to_owned(),
+        None => "next unknown".to_owned(),
     }
-    let usual_runs = facts
-        .leases()
-        .iter()
-        .map(|lease| facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type)));
-    if let Some(longest) = usual_runs.collect::<Option<Vec<f64>>>()?.into_iter().max_by(f64::total_cmp) {
-        let running = counted(facts.at_work()?, "job");
-        return (longest >= WAITS)
-            .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
-    }
-    let pause = facts.usual_pause().filter(|pause| *pause >= WAITS && facts.standstill().is_none())?;
-    Some(format!("workers usually take jobs within {}", age(pause)))
 }

@@ -13,6 +13,7 @@ pub(crate) mod fleet;
 pub(crate) mod fleet_check;
 mod forecast;
 pub mod headline;
+mod health;
 mod limits;
 mod listeners;
 mod memo;

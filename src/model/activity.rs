@@ -29,6 +29,28 @@ pub struct Activity {
     pub sessions: Reading<WorkerSessions>,
     /// `None` in recordings from before pgwake followed it.
     pub pace: Option<Pace>,
+    /// Only in somebody else's table, and only while its counts are exact.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seen_ends: Option<SeenEnds>,
+}
+
+/// How attempts ended while pgwake watched, by the changes from one sample to the next. Successes are an upper bound,
+/// because a job that was deleted or rolled back looks like one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SeenEnds {
+    pub watched_s: f64,
+    pub last_minute: Tally,
+    /// Jobs that arrived in the last minute.
+    pub arrived: u64,
+    pub failing: Option<FailingSpell>,
+}
+
+/// The time until now in which most attempts failed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct FailingSpell {
+    pub seconds: f64,
+    pub ends: Tally,
 }
 
 impl Activity {

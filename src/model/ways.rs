@@ -14,6 +14,9 @@ pub struct Ways {
     /// Whether each new job that is due sends a wake-up.
     pub always_wakes: bool,
     pub rescue: Option<Rescue>,
+    /// Whether the library inserts a row for each retry.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub retry_adds_row: bool,
     pub mover: Option<Mover>,
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -8,11 +8,12 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::account::Account;
 use super::other_states::doubt_counts;
 use super::pace::PaceWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
-use crate::model::{Activity, Attempts, Limits, Quality, Reading, Sample, Trouble};
+use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Queue};
 
@@ -42,6 +43,7 @@ struct Watch {
     /// The counts at the last read and its time, unless jobs have come or waited since.
     still: Option<(StillCounts, Instant)>,
     pace: PaceWatch,
+    account: Account,
 }
 
 /// What all queues of a batch share.
@@ -133,7 +135,7 @@ impl Watch {
         sample.library_workers = optional(workers, at);
         sample.activity = self.last.clone();
         sample.activity.pace = Some(self.pace.update(sample));
-        use_table_rates(sample);
+        self.account.update(sample);
         doubt_counts(sample, queue.doubtful_states());
         count_blocked(sample);
     }
@@ -188,6 +190,7 @@ impl Watch {
                 false => optional(sessions, at),
             },
             pace: None,
+            seen_ends: None,
         }
     }
 
@@ -251,28 +254,6 @@ fn why_not_now(sample: &Sample) -> Option<Trouble> {
         return Some(Trouble::Skipped("not read while dead rows slow down reading".to_owned()));
     }
     sample.counts.ready.trouble().filter(|why| !why.is_unasked()).cloned()
-}
-
-/// Differences between counts take a failed job that's deleted for a finished one, and need two samples.
-fn use_table_rates(sample: &mut Sample) {
-    let (Some(rates), at) = (sample.table_rates(), sample.taken_at) else { return };
-    let is_foreign = sample.ways.is_foreign;
-    let is_surveyed = sample.survey.is_some();
-    for (counted, of_table) in
-        [(&mut sample.flow.done, rates.done), (&mut sample.flow.failed, rates.failed)]
-    {
-        if !rates.is_whole && is_surveyed {
-            // In a large table, the newest rows may be far from those that finish.
-            if of_table > counted.current().copied().unwrap_or(0.0) {
-                let quality = if counted.is_current() { counted.quality() } else { Quality::AtLeast };
-                *counted = Reading::new(of_table, quality, at);
-            }
-        } else if rates.is_whole
-            || counted.current().is_none_or(|counted| is_foreign && *counted < of_table)
-        {
-            *counted = Reading::estimate(of_table, at);
-        }
-    }
 }
 
 /// Counts the ready jobs that wait for another job as blocked, in a library that has no state for them.

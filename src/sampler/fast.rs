@@ -12,6 +12,7 @@ use super::ask_queue::{EmptyStates, JobAnswers, OtherAnswers, QueueAnswers, Queu
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
 use super::job_figures::JobFigures;
+use super::lagging_counter::LaggingCounter;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::long_lists::{KnownLists, Lists, LongLists};
 use super::low_mark::{Found, LowMark};
@@ -36,6 +37,7 @@ pub(super) struct History {
     missing: MissingWorkers,
     /// Job counts within `DONE_WINDOW`, oldest first.
     counts: Vec<JobCounts>,
+    inserts: LaggingCounter,
     pub(super) last: Option<Sample>,
     low_mark: LowMark,
     long_lists: LongLists,
@@ -384,7 +386,10 @@ fn build_sample(
     let workers = reading(answers.workers.map(|rows| complete_workers(history, rows, backends)), now);
     let rows: &[WorkerRow] = workers.current().map_or(&[], Vec::as_slice);
     let reported = history.workers.update(rows, now);
-    let job_counts = build_job_counts(answers.arrived, &counts, clock);
+    let mut job_counts = build_job_counts(answers.arrived, &counts, clock);
+    if queue.arrivals_lag() {
+        history.inserts.correct(&mut job_counts);
+    }
     let mut flow = calculate_flow(&history.counts, &job_counts, &reported);
     if let Some(done) = figures.done.filter(|_| !flow.done.is_current()) {
         flow.done = done;

@@ -1,5 +1,6 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
+mod account;
 mod activity;
 mod ask_queue;
 mod ask_server;
@@ -10,6 +11,7 @@ mod fast;
 mod fleet;
 mod job_figures;
 mod known;
+mod lagging_counter;
 mod leases;
 mod locks;
 mod long_lists;

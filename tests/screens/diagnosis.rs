@@ -92,7 +92,7 @@ fn a_queue_that_cannot_be_read_is_never_healthy() {
 fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
     let found = diagnose(&calm());
     assert_eq!((found.headline.as_str(), found.level), ("healthy", Level::Ok));
-    assert_eq!(found.detail, "3.0/s in · 3.0/s done · 2 jobs running · next scheduled in 12.0s");
+    assert_eq!(found.detail, "3.0/s done · none waits · none fails · none stuck");
     let with = |arrived: f64, done: f64, oldest: f64| {
         after(move |t, s| {
             busy_queue(t, s);

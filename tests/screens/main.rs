@@ -9,6 +9,7 @@ mod diagnosis;
 mod evidence;
 #[path = "../support/fixtures.rs"]
 mod fixtures;
+mod health;
 mod help;
 mod incidents;
 mod mouse;

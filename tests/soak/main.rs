@@ -196,7 +196,7 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
     let failed = format!("Why jobs failed · {}", counted(failed.unsigned_abs(), "job"));
     let true_now = |text: &str| {
         let (first, second) = heads(text);
-        let is_calm = ["healthy", "nothing scheduled"].iter().all(|words| second.contains(words));
+        let is_calm = ["healthy", "none waits or runs"].iter().all(|words| second.contains(words));
         // Poison jobs never succeed, which is a finding for five minutes after the last of them.
         first.contains("● listening")
             && (is_calm || second.contains("every poison job fails"))

@@ -17,6 +17,8 @@ use crate::text::clean;
 const PASSES_FOR_RATES: u32 = 3;
 /// How long a look waits for the LISTEN session. Connecting takes many round trips, which is slow to a distant server.
 const LISTEN_WITHIN: Duration = Duration::from_secs(5);
+/// The time for the rates, and 6 s more.
+const LONGEST_LOOK: Duration = Duration::from_millis(7_500);
 /// The last hour is read for this many queues.
 const MAX_PASTS: usize = 8;
 
@@ -111,6 +113,9 @@ impl Look {
 }
 
 fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
+    if progress.lasted + progress.next_takes <= LONGEST_LOOK && awaits_answers(watch) {
+        return false;
+    }
     if depth == Depth::Findings && watch.newest().all(is_at_rest) {
         // The counters that workers report say nothing until they can be compared.
         let has_reports =
@@ -118,6 +123,13 @@ fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
         return progress.passes > 1 || !has_reports;
     }
     progress.passes >= PASSES_FOR_RATES && (progress.lasted >= LISTEN_WITHIN || knows_wakeups(watch))
+}
+
+/// Whether a queue has no finding, but it's too early to call it healthy.
+fn awaits_answers(watch: &Watch) -> bool {
+    watch.newest().any(|sample| {
+        watch.facts(sample).health().too_early().is_some() && watch.diagnose(sample).level < Level::Warn
+    })
 }
 
 /// Whether no job waits or runs, and the notification queue is empty.

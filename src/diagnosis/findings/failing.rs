@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::series::TREND_SPAN;
-use crate::model::{Attempts, Outcomes};
+use crate::model::{Attempts, FailingSpell, Outcomes};
 use crate::text::{age, count, counted, rate};
 
 finding! {
@@ -34,9 +34,15 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.attempts;
     let found = reading.current().and_then(|attempts| by_table(facts, attempts));
     let is_on_record = reading.current().is_some_and(|attempts| attempts.has_successes);
-    match found.or_else(|| by_reports(facts).filter(|_| !is_on_record)) {
+    let found = match found {
+None if facts.reports_no_workers() => by_account(facts),
+None if !is_on_record => by_reports(facts),
+found => found,
+};
+match found {
         Some(judged) => judged,
         None if reading.is_current() || facts.sample.flow.failed.is_current() => Judged::good("no"),
+None if facts.sample.activity.seen_ends.is_some() => Judged::good("no"),
         None => Judged::without(reading, "the table doesn't say how attempts ended"),
     }
 }
@@ -44,7 +50,14 @@ fn judge(facts: Facts<'_>) -> Judged {
 fn began(clues: Clues<'_>) -> Option<Since> {
     let attempts = clues.facts.sample.activity.attempts.current();
     let job_type = attempts.and_then(blamed_type).map(|(name, _)| name).filter(|name| !name.is_empty());
-    began_in_past(clues, job_type).or_else(|| streak_start(clues.facts, job_type))
+    if attempts.is_none_or(|attempts| by_table(clues.facts, attempts).is_none())
+&& let Some(seen) = clues.facts.sample.activity.seen_ends
+&& let Some(spell) = seen.failing
+{
+let or_earlier = spell.seconds + LASTS_S >= seen.watched_s;
+return Some(Since { or_earlier, ..clues.ago(spell.seconds)? });
+}
+began_in_past(clues, job_type).or_else(|| streak_start(clues.facts, job_type))
 }
 
 fn began_in_past(clues: Clues<'_>, job_type: Option<&str>) -> Option<Since> {
@@ -154,6 +167,29 @@ fn sentence(attempts: &Attempts, job_type: Option<&str>, of: &Outcomes) -> Optio
             )
         }
     })
+}
+
+/// Goes by what changed between the samples, where the table lacks the successes or the times of the failures.
+fn by_account(facts: Facts<'_>) -> Option<Judged> {
+    let activity = &facts.sample.activity;
+    let FailingSpell { seconds, ends } = activity.seen_ends?.failing?;
+    let attempts = activity.attempts.current();
+    if attempts.is_some_and(|attempts| attempts.has_successes && attempts.all.last_minute.failed > 0) {
+        return None;
+    }
+    let failed = count(ends.failed);
+    let mut text = if ends.succeeded == 0 && ends.failed >= JOBS {
+        format!("every job fails, {failed} in the last {}", age(seconds))
+    } else if ends.failed >= SHARE_FROM {
+        format!("most jobs fail, {failed} of about {} attempts in the last {}", count(ends.failed + ends.succeeded), age(seconds))
+    } else {
+        return None;
+    };
+    let error = attempts.and_then(|attempts| attempts.all.error.clone());
+    if let Some(error) = &error {
+        text += &format!(": {error}");
+    }
+    Some(Judged::bad("all types").blaming([Culprit::Failures { job_type: None, error }]).because(text))
 }
 
 /// Goes by the counters of pgwake's workers, where finished jobs leave no trace.

@@ -3,7 +3,7 @@
 use super::culprit::Culprit;
 use super::facts::Facts;
 use super::figures;
-use super::finding::{Finding, Gap, Judged, Scope, Verdict, finding};
+use super::finding::{Finding, Judged, Scope, Verdict, finding};
 use super::since::{Clues, Since};
 pub use notify_lock::describe_notify_lock;
 

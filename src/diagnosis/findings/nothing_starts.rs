@@ -1,6 +1,6 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
-use super::{Facts, Gap, Judged, finding};
+use super::{Facts, Judged, finding};
 use crate::model::BudgetState;
 use crate::text::age;
 
@@ -31,7 +31,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
         if facts.is_short_look() {
-            return Judged::not_applicable("a short look can't tell").with_gap(Gap::ShortLook);
+            return Judged::not_applicable("a short look can't tell");
         }
         return Judged::good("no");
     };

@@ -29,6 +29,7 @@ impl Queue {
             library: self.profile().library_name().map(str::to_owned),
             is_foreign: self.profile().library.is_some() || self.profile().schema != "pgwake",
             always_wakes: library.always_wakes,
+            retry_adds_row: library.retry_adds_row,
             rescue: library.rescue.clone().map(|mut rescue| {
                 rescue.name = rescue.name.as_deref().map(clean);
                 rescue

@@ -115,6 +115,11 @@ impl Queue {
         session.query_one(sql, &[(&name, Type::TEXT)]).await?.field(0)
     }
 
+    /// Whether [`Queue::arrived`] goes by the server's statistics, which sessions report late and in lumps.
+    pub(crate) fn arrivals_lag(&self) -> bool {
+        self.inner.sequence.is_none()
+    }
+
     /// Fails with the reason why a figure can't be shown.
     pub(in crate::queue) fn ensure_shown(&self, figure: Part) -> Result<(), Error> {
         self.inner.missing.trouble(figure).map_or(Ok(()), |why| Err(Error::unasked(&why)))

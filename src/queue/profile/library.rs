@@ -103,6 +103,9 @@ pub struct Library {
     /// Whether each new job that is due sends a wake-up.
     #[serde(default)]
     pub(in crate::queue) always_wakes: bool,
+    /// Whether the library inserts a row for each retry.
+    #[serde(default)]
+    pub(in crate::queue) retry_adds_row: bool,
     pub pauses: Option<PausesSql>,
     #[serde(default)]
     pub release: ActionSql,

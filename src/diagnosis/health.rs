@@ -1,0 +1,191 @@
+//! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
+
+use super::facts::Facts;
+use crate::model::{Attempts, Reading, SeenEnds, Tally, Trouble};
+use crate::text::{age, count, counted};
+
+/// Jobs that have been ready for longer than this many seconds count as waiting.
+pub(super) const WAITS: f64 = 3.0;
+/// Seconds of watching after which failures are known to be few, or have become a finding.
+const FAILURES_SHOW_S: f64 = 10.0;
+/// Seconds of watching that show whether anything moves at all.
+const MOVES_SHOW_S: f64 = 1.0;
+
+/// The answer to one question. A "no" is a finding.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    Yes(String),
+    /// Yes, because no job is concerned.
+    Idle,
+    /// The table doesn't record it, so the queue may be healthy. The text completes "can't see".
+    NotRecorded(&'static str),
+    /// pgwake didn't get it, so the queue isn't known to be healthy.
+    NotGot {
+        what: &'static str,
+        why: String,
+    },
+    /// A longer look will tell.
+    TooEarly(&'static str),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Health {
+    pub(super) starts: Answer,
+    pub(super) succeeds: Answer,
+    pub(super) ends: Answer,
+}
+
+impl Answer {
+    /// For a figure that has no current value. `unseen` completes "can't see".
+    fn without<T>(reading: &Reading<T>, what: &'static str, unseen: &'static str) -> Self {
+        match reading.trouble() {
+            None | Some(Trouble::NotApplicable(_) | Trouble::NotYet) => Self::NotRecorded(unseen),
+            Some(why) => Self::NotGot { what, why: why.to_string() },
+        }
+    }
+
+    pub(super) fn text(&self) -> Option<String> {
+        match self {
+            Self::Idle => None,
+            Self::Yes(evidence) => Some(evidence.clone()),
+            Self::NotRecorded(unseen) => Some(format!("can't see {unseen}")),
+            Self::NotGot { what, why } => Some(format!("{what} couldn't be read: {why}")),
+            Self::TooEarly(text) => Some((*text).to_owned()),
+        }
+    }
+}
+
+impl Health {
+    pub(super) fn answers(&self) -> [&Answer; 3] {
+        [&self.starts, &self.succeeds, &self.ends]
+    }
+
+    /// Whether pgwake didn't get something that the table records.
+    pub(crate) fn is_unknown(&self) -> bool {
+        self.answers().iter().any(|answer| matches!(answer, Answer::NotGot { .. }))
+    }
+
+    /// Says what only a longer look can tell.
+    pub(crate) fn too_early(&self) -> Option<&'static str> {
+        self.answers().into_iter().find_map(|answer| match answer {
+            Answer::TooEarly(text) => Some(*text),
+            _ => None,
+        })
+    }
+}
+
+impl Facts<'_> {
+    pub(crate) fn health(self) -> Health {
+        Health { starts: starts(self), succeeds: succeeds(self), ends: ends(self) }
+    }
+}
+
+fn starts(facts: Facts<'_>) -> Answer {
+    let sample = facts.sample;
+    if let Some(spot) = facts.blind_spot() {
+        return Answer::NotGot { what: spot.figure, why: spot.why };
+    }
+    if sample.counts.ready.current() == Some(&0) {
+        return Answer::Idle;
+    }
+    if !sample.vitals.oldest_ready.is_current() {
+        return Answer::NotRecorded("how long jobs wait");
+    }
+    let has_started = match &sample.activity.pace {
+        Some(pace) => {
+            facts.quiet_s().is_some_and(|quiet| quiet <= pace.longest_pause_s.unwrap_or(0.0) + WAITS)
+        }
+        None => facts.trend.now.done.is_some_and(|done| done > 0.0),
+    };
+    match why_waiting_is_normal(facts) {
+        Some(why) if !has_started || facts.oldest() >= WAITS => Answer::Yes(why),
+        _ if has_started => Answer::Yes("jobs start".to_owned()),
+        _ => Answer::TooEarly("no job was seen to start"),
+    }
+}
+
+/// Why it's no problem that jobs wait and none finishes, by the queue's own past or the user's word.
+fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
+    if facts.starts_on_demand(facts.lateness().job_type) {
+        return Some("workers start on demand".to_owned());
+    }
+    let usual_runs = facts
+        .leases()
+        .iter()
+        .map(|lease| facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type)));
+    if let Some(longest) = usual_runs.collect::<Option<Vec<f64>>>()?.into_iter().max_by(f64::total_cmp) {
+        let running = counted(facts.at_work()?, "job");
+        return (longest >= WAITS)
+            .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
+    }
+    let pause = facts.usual_pause().filter(|pause| *pause >= WAITS && facts.standstill().is_none())?;
+    Some(format!("workers usually take jobs within {}", age(pause)))
+}
+
+fn succeeds(facts: Facts<'_>) -> Answer {
+    let sample = facts.sample;
+    let attempts = sample.activity.attempts.current();
+    let seen = sample.activity.seen_ends;
+    if seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
+        return Answer::TooEarly("too early to tell whether jobs succeed");
+    }
+    let recorded = attempts.map(|attempts| attempts.all.last_minute).unwrap_or_default();
+    let watched = seen.map(|seen| seen.last_minute).unwrap_or_default();
+    let failed = recorded.failed.max(watched.failed);
+    if attempts.is_some_and(|attempts| attempts.has_successes) {
+        return match recorded.succeeded + failed {
+            0 => Answer::Idle,
+            all => Answer::Yes(format!("{} of {} succeeded", count(recorded.succeeded), count(all))),
+        };
+    }
+    if failed > 0 {
+        return Answer::Yes(format!("{} failed lately, can't see successes", count(failed)));
+    }
+    let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();
+    match sample.flow.failed.current() {
+        Some(rate) if *rate > 0.0 => Answer::Yes("some attempts fail".to_owned()),
+        None if attempts.is_none()
+            && !counts_failures
+            && sample.counts.failed.exact_value() != Some(&0) =>
+        {
+            Answer::without(&sample.activity.attempts, "attempts", "whether jobs succeed")
+        }
+        _ if facts.trend.now.done.is_some_and(|done| done > 0.0) => Answer::Yes("none fails".to_owned()),
+        _ => Answer::Idle,
+    }
+}
+
+/// Whether there are failures, and only watching can show how many successes they stand against.
+fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
+    let Tally { succeeded, failed } = seen.last_minute;
+    let is_on_record = attempts
+        .is_some_and(|attempts| attempts.has_successes && attempts.all.just_now != Tally::default());
+    if is_on_record || seen.watched_s >= FAILURES_SHOW_S || succeeded > failed.max(1) {
+        return false;
+    }
+    if failed > 0 || attempts.is_some_and(|attempts| attempts.all.just_now.failed > 0) {
+        return true;
+    }
+    let has_times = attempts.is_some_and(|attempts| attempts.all.last_failure_s.is_some());
+    let has_failures = facts.sample.counts.failed.current().is_some_and(|jobs| *jobs > 0)
+        || attempts.is_some_and(|attempts| attempts.all.retrying > 0);
+    has_failures && !has_times && (seen.watched_s < MOVES_SHOW_S || seen.arrived > 0)
+}
+
+fn ends(facts: Facts<'_>) -> Answer {
+    let sample = facts.sample;
+    let running = &sample.counts.running;
+    let Some(jobs) = running.current() else {
+        return Answer::without(running, "running jobs", "running jobs");
+    };
+    if *jobs == 0 {
+        return Answer::Idle;
+    }
+    if !sample.leases.is_current() {
+        return Answer::without(&sample.leases, "leases", "how long jobs run");
+    }
+    match sample.counts.expired.current() {
+        Some(expired @ 1..) => Answer::Yes(counted(*expired, "expired lease")),
+        _ => Answer::Yes("none stuck".to_owned()),
+    }
+}
