@@ -211,7 +211,7 @@ async fn without_heartbeats_a_missing_worker_is_only_probable() {
 async fn a_lease_is_an_orphan_only_with_proof() {
     let held = "insert into rows (state, started, tries, worker) values ('doing', '4 min', 1, 'w1');";
     let unrecorded = Scene::with(PROFILE, &[held]).await;
-    unrecorded.expect("healthy", "1 job running");
+    unrecorded.expect("healthy", "none stuck");
     unrecorded.expect_job(1, "running", "locked by w1 for ");
     let scene = Scene::new(&[held, "insert into beats (name, up) values ('w1', '1 min');"]).await;
     scene.expect("worker-gone", "w1 was restarted");
@@ -227,7 +227,7 @@ async fn a_long_job_is_compared_with_its_type_or_its_limit() {
     scene.expect("job-runs-long", "by w1, and mail usually takes up to 0.1s");
     scene.expect_job(51, "job-runs-long", "usually takes");
     scene.configure("[limits.tasks.mail]\nlongest_run = '10m'");
-    scene.expect("healthy", "1 job running");
+    scene.expect("healthy", "none stuck");
 }
 
 #[tokio::test]
