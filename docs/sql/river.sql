@@ -3,7 +3,7 @@
 
 -- ahead
 select count(*) from (select * from (
-(select 1 from "public"."river_job" t where (t.state = 'available') and ((t.scheduled_at))::timestamptz < $2 limit $1)
+(select 1 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ((t.scheduled_at))::timestamptz < $2 limit $1)
 ) a limit $1) capped;
 
 -- attempts_1
@@ -29,7 +29,10 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -122,7 +125,10 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -209,7 +215,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
    from (
      (select * from "public"."river_job" t order by t.id desc limit $1)
      union all
-     (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1)
+     (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1)
         and t.id < (select t.id from "public"."river_job" t order by t.id desc offset $1 - 1 limit 1)
       order by t.id desc limit $1)
    ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
@@ -221,7 +227,10 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -303,7 +312,10 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8, null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, true
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 ), bounds as (
   select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
@@ -376,7 +388,7 @@ from types t(kind, done_now, failed_now, done_minute, failed_minute, last_succes
      bounds b, starts s, failed_ids f;
 
 -- became_due
-select (select count(*) from (select from "public"."river_job" t where (t.state = 'available') and (t.scheduled_at) > now() - interval '10 seconds' limit $1) new);
+select (select count(*) from (select from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and (t.scheduled_at) > now() - interval '10 seconds' limit $1) new);
 
 -- blocked_by_type
 select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
@@ -417,7 +429,9 @@ union all
 union all
 (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+union all
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
 ) f(id, kind, error, ended, waits);
 
 -- claimable
@@ -425,12 +439,12 @@ select count(*) filter (where r.is_open),
        extract(epoch from now() - min(r.due) filter (where r.is_open and isfinite(r.due)))::float8,
        count(*) >= $1
 from (
-(select ((t.queue)::text = any (array(select p.name::text from (select q.name, q.paused_at, '' from "public".river_queue q where q.paused_at is not null) p(name)))) is not true as is_open, (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit $1)
+(select ((t.queue)::text = any (array(select p.name::text from (select q.name, q.paused_at, '' from "public".river_queue q where q.paused_at is not null) p(name)))) is not true as is_open, (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit $1)
 ) r;
 
 -- counts
-select (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'available') limit $1) capped),
-       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'scheduled') limit $1) capped) + (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'retryable') limit $1) capped),
+select (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) capped),
+       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'scheduled') limit $1) capped) + (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'retryable') limit $1) capped) + (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) limit $1) capped),
        (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'running') limit $1) capped),
        e.n,
        (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'discarded') limit $1) capped),
@@ -453,7 +467,7 @@ from (select * from (
   select t.id as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as ended, null::float8 as edge,
          extract(epoch from case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end - greatest(case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end))::float8 * 1000 as wait,
          extract(epoch from case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end - case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end)::float8 * 1000 as run
-  from (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1) order by t.id desc limit $1) t
+  from (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1) order by t.id desc limit $1) t
   where ((t.state = 'completed')) and case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end is not null
   ) d order by d.ended desc limit $1) s
 group by s.kind
@@ -475,11 +489,13 @@ select * from (
 ) one limit 1;
 
 -- first_of_type
-(select (t.id)::text from "public"."river_job" t where (t.state = 'available') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
+(select (t.id)::text from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
 union all
 (select (t.id)::text from "public"."river_job" t where (t.state = 'scheduled') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
 union all
 (select (t.id)::text from "public"."river_job" t where (t.state = 'retryable') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
+union all
+(select (t.id)::text from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
 union all
 (select (t.id)::text from "public"."river_job" t where (t.state = 'running') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)
 union all
@@ -496,7 +512,7 @@ with pgwake_found as materialized (
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
-    and coalesce(((t.state = 'available') or (t.state = 'scheduled') or (t.state = 'retryable')), false)
+    and coalesce(((t.state = 'available' and t.scheduled_at <= now()) or (t.state = 'scheduled') or (t.state = 'retryable') or (t.state = 'available' and t.scheduled_at > now())), false)
   for update of t skip locked
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
@@ -549,7 +565,7 @@ select * from (
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
     else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
-   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available' and t.scheduled_at <= now()) then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'available' and t.scheduled_at > now()) then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- job_lockers
@@ -615,7 +631,7 @@ select * from (
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
     else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
-   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available') then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
+   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available' and t.scheduled_at <= now()) then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'available' and t.scheduled_at > now()) then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
 -- jobs
@@ -653,7 +669,7 @@ union all
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
    from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'available') and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
+       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
    and (coalesce($5::text, '') = '' or b.error is not null)
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
@@ -694,6 +710,26 @@ union all
    from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
+ where ($2::text is null or md5(b.kind) = $2::text)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
+ limit $3)
+union all
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
+       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
    and (coalesce($5::text, '') = '' or b.error is not null)
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
@@ -787,7 +823,7 @@ order by until nulls last, id limit $1;
 
 -- locked_rows
 with due as materialized (
-  (select t.xmax as x from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit $1)
+  (select t.xmax as x from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit $1)
 ), held as (
   select l.pid, min(l.virtualtransaction) as vxid, count(*) as n
   from due join pg_locks l on l.locktype = 'transactionid' and l.granted and l.transactionid = due.x
@@ -825,7 +861,7 @@ from (
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state
-     from "public"."river_job" t where (t.state = 'available')
+     from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
        and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
@@ -838,6 +874,12 @@ union all
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
      from "public"."river_job" t where (t.state = 'retryable')
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+union all
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+     from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
        and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
@@ -982,17 +1024,24 @@ union all
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
        and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+union all
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+     from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
 
 -- next_scheduled
 select (select extract(epoch from due - now())::float8 from ((select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'scheduled') and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)
-union all (select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'retryable') and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)) firsts order by due limit 1),
+union all (select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'retryable') and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)
+union all (select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)) firsts order by due limit 1),
        extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took;
 
 -- oldest_ready
-select (select extract(epoch from now() - due)::float8 from ((select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available') and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)) firsts order by due limit 1),
+select (select extract(epoch from now() - due)::float8 from ((select (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit 1)) firsts order by due limit 1),
        extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took;
 
 -- overdue
@@ -1007,7 +1056,7 @@ select count(*), max(o.ago) from (
 -- ready_by_type
 select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
 from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, case when isfinite((t.scheduled_at)) then extract(epoch from now() - (t.scheduled_at))::float8 end as edge from "public"."river_job" t where (t.state = 'available') order by (t.scheduled_at) limit $1)
+(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, case when isfinite((t.scheduled_at)) then extract(epoch from now() - (t.scheduled_at))::float8 end as edge from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit $1)
 ) r limit $1) s
 group by s.kind
 order by 3 desc, 2
@@ -1069,13 +1118,16 @@ from (
      then (t.metadata ->> 'river:rescue_count')::numeric end)::int8 >= 2)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available') limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
 ) r(id, kind, attempts, lost, error)
 order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
 limit $2;
@@ -1143,7 +1195,7 @@ with pgwake_found as materialized (
          null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
-    and coalesce(((t.state = 'scheduled') or (t.state = 'retryable')), false)
+    and coalesce(((t.state = 'scheduled') or (t.state = 'retryable') or (t.state = 'available' and t.scheduled_at > now())), false)
   for update of t skip locked
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
@@ -1179,6 +1231,8 @@ from (select * from (
 (select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1)
 union all
 (select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1)
+union all
+(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1)
 ) r limit $1) s
 group by s.kind
 order by 3 desc, 2
@@ -1220,7 +1274,7 @@ union all
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
    from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'available') and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
+       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
    and (coalesce($5::text, '') = '' or b.error is not null)
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
@@ -1263,6 +1317,27 @@ union all
    from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
+ where ($2::text is null or md5(b.kind) = $2::text)
+   and (coalesce($5::text, '') = '' or b.error is not null)
+   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
+   and b.payload::text ~ $7::text
+ limit $3)
+union all
+(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
+      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+ from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
+       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
    and (coalesce($5::text, '') = '' or b.error is not null)
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)

@@ -4,6 +4,9 @@ use super::facts::Facts;
 use crate::model::{LibraryWorker, WorkerSessions};
 use crate::text::{age, ago, counted};
 
+/// Seconds that a poll may come late.
+const POLL_SLACK_S: f64 = 5.0;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Standstill {
     pub seconds: f64,
@@ -33,6 +36,13 @@ impl<'a> Facts<'a> {
         self.sample.activity.pace.as_ref()?.longest_pause_s
     }
 
+    /// How long the library's default poll interval lets a job wait. A busy past doesn't show that, because busy workers
+    /// don't sleep.
+    pub(super) fn poll_patience(&self, job_type: Option<&str>) -> f64 {
+        let Some(poll_s) = self.sample.activity.poll.current() else { return 0.0 };
+        (poll_s + POLL_SLACK_S).min(self.wait_limit(job_type))
+    }
+
     /// A standstill of the jobs that could start.
     pub(super) fn standstill(&self) -> Option<Standstill> {
         self.standstill_of(self.oldest_free())
@@ -42,7 +52,8 @@ impl<'a> Facts<'a> {
     pub(super) fn standstill_of(&self, waited: f64) -> Option<Standstill> {
         let pace = self.sample.activity.pace.as_ref()?;
         let seconds = self.quiet_s().map_or(waited, |quiet| quiet.min(waited));
-        let patience = self.patience(self.lateness().job_type, pace.longest_pause_s);
+        let job_type = self.lateness().job_type;
+        let patience = self.patience(job_type, pace.longest_pause_s).max(self.poll_patience(job_type));
         let known_s =
             pace.known_since.map_or(seconds, |since| (self.sample.taken_at - since).as_seconds_f64());
         let is_proven = known_s.min(seconds) >= patience;
@@ -89,7 +100,11 @@ impl<'a> Facts<'a> {
         let unrecorded = match (&self.sample.ways.library, self.sample.library_workers.is_current()) {
             (_, true) => "no worker sends heartbeats".to_owned(),
             (Some(library), _) if self.sample.library_workers.is_unread() => {
-                format!("{library} doesn't record its workers here")
+                match self.sample.activity.leader.current() {
+                    Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
+                    Some(None) => format!("{library} has no leader"),
+                    None => format!("{library} doesn't record its workers here"),
+                }
             }
             (Some(_), _) => "the library's workers can't be read".to_owned(),
             (None, _) => "no worker reports to pgwake".to_owned(),
@@ -100,6 +115,31 @@ impl<'a> Facts<'a> {
             }
             None => unrecorded,
         }
+    }
+
+    /// Whether the library's workers elect a leader, and there is none.
+    pub(super) fn lacks_leader(&self) -> bool {
+        self.sample.activity.leader.current() == Some(&None)
+    }
+
+    /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
+    pub(super) fn about_on_demand(&self) -> String {
+        let is_unseen = self.sample.ways.may_disconnect
+            && self.reports_no_workers()
+            && self.library_workers().is_none()
+            && self.worker_sessions().is_none_or(|sessions| sessions.workers == 0);
+        if !is_unseen || self.standstill().is_none() || self.starts_on_demand(self.lateness().job_type) {
+            return String::new();
+        }
+        let longest =
+            self.ready_types().max_by(|a, b| a.edge.unwrap_or(0.0).total_cmp(&b.edge.unwrap_or(0.0)));
+        let name = match longest {
+            Some(of) if !of.job_type.is_empty() => &of.job_type,
+            _ => &self.sample.queue,
+        };
+        format!(
+            " · if workers for {name} start only now and then, set on_demand and oldest_ready under [limits]"
+        )
     }
 
     /// `, usually within 2.0s`.

@@ -180,7 +180,7 @@ pub(super) async fn workers(session: &Session, queue: &Queue) -> Result<Check, E
         return Ok(Check::warn(CHECK, text).advice("start one with pgwake work"));
     }
     let others: Vec<&str> =
-        alive.iter().filter(|w| w.version != VERSION).map(|w| w.name.as_str()).collect();
+        alive.iter().filter(|w| !w.uses_sql() && w.version != VERSION).map(|w| w.name.as_str()).collect();
     let n = alive.len();
     if let Some(first) = others.first() {
         let text =

@@ -21,6 +21,12 @@ pub struct Activity {
     pub overdue: Reading<Overdue>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub other_states: Reading<OtherStates>,
+    /// The worker that the others have elected. `None`: there is none.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub leader: Reading<Option<String>>,
+    /// Seconds between two polls of a worker by default, if the ready jobs have to wait for one.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub poll: Reading<f64>,
     /// Jobs per second that became due lately and are still ready. Read only while there's a backlog.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub became_due: Reading<f64>,

@@ -383,7 +383,7 @@ impl JobFacts {
     /// Time from the start to the end of the last attempt.
     pub fn ran(&self) -> Option<TimeDelta> {
         self.waited()?;
-        Some(self.finished? - self.started?)
+        Some((self.finished? - self.started?).max(TimeDelta::zero()))
     }
 }
 

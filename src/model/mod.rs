@@ -4,6 +4,7 @@
 //! else connects the two.
 
 mod activity;
+mod age;
 mod backlog;
 mod checklist;
 mod clients;
@@ -32,6 +33,7 @@ mod worker;
 
 #[doc(hidden)]
 pub use activity::*;
+pub(crate) use age::as_age;
 #[doc(hidden)]
 pub use backlog::*;
 #[doc(hidden)]

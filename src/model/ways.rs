@@ -27,6 +27,9 @@ pub struct Ways {
     /// Whether it doesn't say when a job became due.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_due_times: bool,
+    /// Whether a running worker may have no session, so that missing sessions prove nothing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_disconnect: bool,
     /// The actions that the profile doesn't offer.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<JobAction>,

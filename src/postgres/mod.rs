@@ -6,6 +6,7 @@ mod connection;
 mod conninfo;
 mod doubts;
 mod error;
+mod index_paths;
 mod listen;
 mod outages;
 mod owner_check;

@@ -194,6 +194,8 @@ pub(super) struct Guard {
     pub locks: String,
     /// A condition for each relation. It's false, or raises an error.
     conditions: Vec<String>,
+    /// Statements that follow the check, and load the indexes that need a search_path.
+    pub index_setup: String,
 }
 
 impl Guard {
@@ -203,7 +205,7 @@ impl Guard {
     }
 
     pub(super) fn to_sql(&self) -> String {
-        self.check().map(|check| format!("{}{check}; ", self.locks)).unwrap_or_default()
+        self.check().map(|check| format!("{}{check}; ", self.locks)).unwrap_or_default() + &self.index_setup
     }
 
     fn and(mut self, other: Self) -> Self {
@@ -279,6 +281,11 @@ impl Session {
     /// Checks the owners of everything a statement uses, and returns the guard to run before it. Skips ordinary roles
     /// and already approved statements. `types` are the parameter types.
     pub(super) async fn approve(&self, sql: &str, types: &[&str]) -> Result<Guard, Error> {
+        let guard = self.check_owners(sql, types).await?;
+        Ok(Guard { index_setup: self.index_paths.setup_for(sql), ..guard })
+    }
+
+    async fn check_owners(&self, sql: &str, types: &[&str]) -> Result<Guard, Error> {
         if self.doubts.contains(sql) {
             Box::pin(self.parse_doubted(sql, types)).await?;
         }
@@ -547,5 +554,5 @@ fn guard_of(row: &TextRow, relation: &str) -> Guard {
          and {owner}::oid = (select relowner from pg_class where oid = {oid}){triggers} \
          then false else (to_regclass({name})::text || ': {CHANGED}')::int = 0 end"
     );
-    Guard { locks, conditions: vec![condition] }
+    Guard { locks, conditions: vec![condition], ..Guard::default() }
 }

@@ -64,6 +64,9 @@ impl Session {
         plan: Option<&Statement>,
         params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
+        if !guard.index_setup.is_empty() {
+            return self.run_in_transaction(&guard.to_sql(), None, sql, plan, params).await;
+        }
         let Some(check) = guard.check() else {
             if self.is_behind_pooler() {
                 return self.run_in_transaction("", None, sql, plan, params).await;

@@ -18,6 +18,7 @@ use super::connection::{Connection, connection_closed};
 use super::conninfo::{Conninfo, TrustedOwners};
 use super::doubts::Doubts;
 use super::error::{Error, Fields, connect_hint, sqlstate};
+use super::index_paths::IndexPaths;
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
 use super::session_settings::{BACKEND_INFO, DISABLE_IDLE_TIMEOUT, SETTINGS, SessionSettings};
@@ -58,6 +59,7 @@ pub struct Session {
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
     pub(super) plans: Option<Mutex<HashMap<String, Statement>>>,
     pub(super) doubts: Box<Doubts>,
+    pub(super) index_paths: Box<IndexPaths>,
 }
 
 impl Session {
@@ -84,6 +86,7 @@ impl Session {
             lock_timeouts: AtomicU32::new(0),
             plans: None,
             doubts: Box::default(),
+            index_paths: Box::default(),
         };
         session.prepare(purpose, conninfo.trusted.clone()).await.map_err(|e| {
             let (address, loss) = (conninfo.address(), e.details());

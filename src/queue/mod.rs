@@ -113,6 +113,8 @@ struct Inner {
     completed: discover::Completed,
     /// The sequence behind the id column.
     sequence: Option<String>,
+    /// The schema that the functions of its indexes need in the search_path.
+    index_schema: Option<String>,
     missing: MissingFigures,
     refused: work::Refused,
     postponed: work::Postponed,

@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use tokio::join;
 
 use super::account::Account;
-use super::other_states::doubt_counts;
+use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::PaceWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
@@ -131,13 +131,22 @@ impl Watch {
                 self.last = Activity::default();
             }
         };
-        let ((), workers) = join!(read, queue.library_workers(context.session));
+        let ((), workers, elsewhere) = join!(
+            read,
+            queue.library_workers(context.session),
+            Box::pin(queue.why_elsewhere(context.session))
+        );
         sample.library_workers = optional(workers, at);
         sample.activity = self.last.clone();
         sample.activity.pace = Some(self.pace.update(sample));
         self.account.update(sample);
         doubt_counts(sample, queue.doubtful_states());
         count_blocked(sample);
+        match elsewhere.map_err(|e| e.trouble()) {
+            Ok(None) | Err(Trouble::Missing) => {}
+            Ok(Some(why)) => forget_jobs(sample, &Trouble::Skipped(why)),
+            Err(why) => forget_jobs(sample, &why),
+        }
     }
 
     async fn read(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
@@ -162,12 +171,15 @@ impl Watch {
         let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
         let oldest = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
         let needs_sessions = sample.ways.is_foreign && (oldest >= WAITS || may_have(&counts.running));
-        let (other_states, attempts, held_back, repeats, overdue, became_due, sessions) = join!(
+        let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
+        let (other_states, attempts, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
             queue.other_states(session, &plan),
             queue.attempts(session, &plan, oldest >= WAITS),
             only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
             only_if(has_jobs, queue.repeats(session)),
-            only_if(may_have(&counts.scheduled), queue.overdue(session, &plan)),
+            only_if(may_be_overdue, queue.overdue(session, &plan)),
+            Box::pin(async { if has_jobs { queue.leader(session).await } else { Ok(None) } }),
+            Box::pin(queue.awaited_poll(session, has_ready)),
             async {
                 if oldest >= BACKLOG { queue.became_due(session, sampling.cap).await } else { Ok(None) }
             },
@@ -184,6 +196,8 @@ impl Watch {
             repeats: optional(repeats, at),
             overdue: optional(overdue, at),
             other_states: optional(other_states, at),
+            leader: optional(leader, at),
+            poll: optional(poll, at),
             became_due: optional(became_due, at),
             sessions: match context.is_standby {
                 true => Reading::unknown(standby::only_primary_knows()),

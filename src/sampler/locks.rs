@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio_postgres::Row;
 use tokio_postgres::types::{ToSql, Type};
 
-use crate::model::{LockWait, NotifyLock, Session as Listed, SessionMark, TableLock, bounds};
+use crate::model::{LockWait, NotifyLock, Session as Listed, SessionMark, TableLock, as_age, bounds};
 use crate::postgres::{Error, Fields, Session, raw_text};
 use crate::sampler::server_figures::HIDDEN;
 use crate::text::{clean, without_literals};
@@ -193,6 +193,7 @@ fn sessions_sql(with_waits: bool) -> String {
             "",
         )
     };
+    // While an idle listener is sent notifications, its xact_start is the time of its last statement.
     format!(
         "with here as materialized (
            select oid from pg_database where datname = current_database()
@@ -200,13 +201,14 @@ fn sessions_sql(with_waits: bool) -> String {
            select a.*, coalesce(encode({begins}, 'escape') ilike 'listen' or application_name like '%/listen%', false) as listens,
                   coalesce(wait_event = 'ClientWrite' and (xact_start is not null or backend_xmin is not null), false) as deaf,
                   coalesce(state like 'idle in transaction%' and state_change < now() - make_interval(secs => $4), false) as idle,
-                  coalesce(xact_start < now() - make_interval(secs => $1), false) as long,
+                  coalesce(state <> 'idle' and xact_start < now() - make_interval(secs => $1), false) as long,
                   datid = (select oid from here) as is_here, a.pid = any ($6) {blocks} as blocks
            from pg_stat_activity a where a.pid <> pg_backend_pid()
          )
          select s.pid, {user}, coalesce(nullif(s.application_name, ''), s.backend_type, ''), s.state,
                 case when s.wait_event is not null then s.wait_event_type || '/' || s.wait_event end,
-                extract(epoch from now() - s.xact_start)::float8, {query},
+                case when s.state is distinct from 'idle' then extract(epoch from now() - s.xact_start)::float8 end,
+                {query},
                 case when not s.is_here then {database} end, coalesce(s.query = $5, false),
                 s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}
          from s {joins}
@@ -247,7 +249,7 @@ fn parse_session(row: &Row) -> Result<Listed, Error> {
         application: row.clean_text(2)?.unwrap_or_default(),
         state: row.clean_text(3)?,
         wait: row.clean_text(4)?,
-        transaction_age: row.field(5)?,
+        transaction_age: as_age(row.field(5)?),
         query: statement(row, 6)?,
         started: row.field(16)?,
         database: row.clean_text(7)?,

@@ -32,3 +32,17 @@ pub(super) fn doubt_counts(sample: &mut Sample, always: &[JobState]) {
         }
     }
 }
+
+/// Makes the figures unknown, because the jobs may be in other tables.
+pub(super) fn forget_jobs(sample: &mut Sample, why: &Trouble) {
+    let c = &mut sample.counts;
+    let usual = [&mut c.ready, &mut c.scheduled, &mut c.running, &mut c.expired, &mut c.failed];
+    for count in usual.into_iter().chain(&mut c.blocked).chain(&mut c.cancelled) {
+        *count = Reading::unknown(why.clone());
+    }
+    for rate in [&mut sample.flow.arrived, &mut sample.flow.done, &mut sample.flow.failed] {
+        *rate = Reading::unknown(why.clone());
+    }
+    sample.vitals.oldest_ready = Reading::unknown(why.clone());
+    sample.next_scheduled = Reading::unknown(why.clone());
+}

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use tokio::join;
 use tokio_postgres::types::Type;
 
-use crate::model::Hidden;
+use crate::model::{Hidden, as_age};
 use crate::postgres::{Error, Fields, Session};
 use crate::queue;
 use crate::text::{clean, quote_ident};
@@ -132,14 +132,14 @@ pub(crate) async fn connections(session: &Session) -> Result<Connections, Error>
                         current_setting('max_connections')::bigint,
                         count(*) filter (where query = $1), current_user::text,
                         extract(epoch from now() - min(xact_start) filter
-                          (where backend_type = 'client backend' and pid <> pg_backend_pid()))::float8
+                          (where backend_type = 'client backend' and state <> 'idle' and pid <> pg_backend_pid()))::float8
                  from pg_stat_activity",
             &[(&HIDDEN, Type::TEXT)],
         )
         .await?;
     let sessions = u64::try_from(row.field::<i64>(2)?).unwrap_or(0);
     let hidden = Hidden { sessions, role: quote_ident(&clean(row.field(3)?)) };
-    Ok(((row.field(0)?, row.field(1)?), hidden, row.field(4)?))
+    Ok(((row.field(0)?, row.field(1)?), hidden, as_age(row.field(4)?)))
 }
 
 /// Lists application_name and process id of this database's sessions, to find the session of each worker. Without

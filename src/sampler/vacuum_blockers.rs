@@ -27,6 +27,7 @@ with wal as (
   where a.datname = current_database() and a.pid <> pg_backend_pid()
     and (a.backend_xmin is not null or a.backend_xid is not null)
     and coalesce(a.backend_type, '') <> 'walsender'
+    and (a.state is distinct from 'idle' or a.wait_event = 'ClientWrite')
   union all
   select 'prepared', null, p.gid, p.owner::text || ' in ' || p.database::text, case when p.database = current_database() then age(p.transaction)::int8 end,
          extract(epoch from clock_timestamp() - p.prepared)::float8, null

@@ -25,7 +25,7 @@ fn findings(status: &Value) -> Vec<&str> {
 impl Scene {
     /// Asserts that `finding` is the verdict, and that its text has all `parts`.
     #[track_caller]
-    fn assert_verdict(&self, finding: &str, parts: &[&str]) {
+    pub fn assert_verdict(&self, finding: &str, parts: &[&str]) {
         let status = self.status();
         let (verdict, all) = (&status["diagnosis"], findings(&status));
         let has_parts = parts.iter().all(|part| verdict["detail"].as_str().unwrap().contains(part));
@@ -33,13 +33,13 @@ impl Scene {
     }
 
     #[track_caller]
-    fn assert_calm(&self) {
+    pub fn assert_calm(&self) {
         let status = self.status();
         assert_eq!(findings(&status), [""; 0], "{:#}", status["diagnosis"]);
     }
 
     #[track_caller]
-    fn assert_job_says(&self, id: &str, parts: &[&str]) {
+    pub fn assert_job_says(&self, id: &str, parts: &[&str]) {
         let ran = self.run(&["job", id]);
         assert!(parts.iter().all(|part| ran.out.contains(part)), "{ran:?}");
     }
@@ -213,8 +213,9 @@ const ONE_WORKER: [(&str, &str); 6] = [
     (
         "chancy",
         "truncate chancy_jobs; alter table chancy_workers add last_seen timestamptz, add queues text[];
-         insert into chancy_jobs (id, state, attempts, scheduled_at)
-         select gen_random_uuid(), 'pending', 0, now() - interval '9 minutes' from generate_series(1, 5);
+         insert into chancy_jobs (id, state, attempts, scheduled_at, created_at)
+         select gen_random_uuid(), 'pending', 0, now() - interval '2 days', now() - interval '9 minutes'
+         from generate_series(1, 5);
          insert into chancy_workers values ('app-1', {seen} + interval '90 seconds', {seen}, array['{queue}'])",
     ),
     (

@@ -44,5 +44,6 @@ mod profile;
 mod quiet_guest;
 mod roles;
 mod secrets;
+mod side_evidence;
 mod time_zones;
 mod verdicts;

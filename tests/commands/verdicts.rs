@@ -24,6 +24,7 @@ library = "Tasks"
 table = "tasks"
 has = ["tries", "worker"]
 fencing = "ignored"
+keeps_connection = true
 
 [job]
 id = "t.id"

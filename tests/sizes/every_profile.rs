@@ -146,6 +146,7 @@ mod more_profiles {
 
     tables! {
         absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 django_tasks good_job
+        good_job_3
         graphile_worker_0_dot_15 hangfire jobrunr jobs_plain outbox pg_boss_10 pg_boss_11 pg_boss_12_dot_12
         pg_boss_9 pgmq pgqueuer procrastinate_2 procrastinate_3_dot_0 quartz que river solid_queue
         spring_modulith sqlxmq symfony_messenger underway

@@ -110,6 +110,10 @@ fn judge_others(facts: Facts<'_>, figure: &str) -> Judged {
         );
         return Judged::bad(figure).blaming(culprit).because(format!("{} · {last}", facts.waiting()));
     }
+    if is_leaderless(facts) {
+        return Judged::bad(figure)
+            .because(format!("{} · there is no leader, which any running worker would become", facts.waiting()));
+    }
     let Some(why) = why_probably(facts) else {
         return Judged::good(
             live.map_or(figure.to_owned(), |live| format!("{} alive", count(live.len() as u64))),
@@ -117,6 +121,14 @@ fn judge_others(facts: Facts<'_>, figure: &str) -> Judged {
     };
     Judged { title: Some("probably no worker"), ..Judged::bad(figure) }
         .because(format!("{why} · {}", facts.waiting()))
+}
+
+/// Whether there is no leader, and work has stood still for longer than an election takes.
+fn is_leaderless(facts: Facts<'_>) -> bool {
+    let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
+    let patience = facts.patience(facts.lateness().job_type, facts.usual_pause().or(Some(0.0)));
+    let has_session = facts.worker_sessions().is_some_and(|sessions| sessions.workers > 0);
+    facts.lacks_leader() && still_s >= patience && !has_session
 }
 
 /// Whether nothing speaks against a table of heartbeats in which no worker is alive. An older or differently
@@ -135,6 +147,10 @@ fn is_deserted(facts: Facts<'_>, last: Option<&LibraryWorker>) -> bool {
 
 /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
 pub(in crate::diagnosis) fn why_probably(facts: Facts<'_>) -> Option<String> {
+    let has_leader = facts.sample.activity.leader.current().is_some_and(Option::is_some);
+    if facts.sample.ways.may_disconnect || has_leader {
+        return None;
+    }
     let still = facts.standstill_of(facts.oldest())?;
     let sessions = facts.worker_sessions()?;
     let at = facts.sample.taken_at;

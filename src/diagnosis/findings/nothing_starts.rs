@@ -42,11 +42,12 @@ fn judge(facts: Facts<'_>) -> Judged {
         .any(|w| w.silent_s(s.taken_at) < still.seconds / 2.0);
     let title = has_beaten.then_some("workers are alive, but take no job");
     Judged { title, ..Judged::bad(age(still.seconds)) }.because(format!(
-        "none has started for {}{} · {} · {}",
+        "none has started for {}{} · {} · {}{}",
         age(still.seconds),
         facts.about_usual_pause(),
         facts.waiting(),
-        facts.about_workers()
+        facts.about_workers(),
+        facts.about_on_demand()
     ))
 }
 

@@ -51,6 +51,7 @@ pub(in crate::diagnosis) fn about_mover(facts: Facts<'_>) -> String {
     let processes = facts.sample.library_workers.current().filter(|_| mover.role.is_some());
     let seen = processes.map(|all| all.iter().filter(|w| w.role == mover.role).max_by_key(|w| w.seen_at));
     let state = match seen {
+        None if facts.lacks_leader() => ", and there is no leader".to_owned(),
         None => String::new(),
         Some(None) => ", and none is running".to_owned(),
         Some(Some(last)) => format!(", and was last seen {}", ago(last.silent_s(at))),

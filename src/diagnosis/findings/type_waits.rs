@@ -92,12 +92,15 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     {
         return None;
     }
-    if let Some(why) =
-        why_unserved(facts, job_type).filter(|_| ran_ago(facts, job_type).is_none_or(|ago| ago > LATELY_S))
+    // A timer may start the workers of this type. Its jobs have then waited as long before.
+    let is_unusual = waited > facts.patience(Some(job_type), longest_wait(facts, job_type).or(Some(0.0)));
+    if is_unusual
+        && ran_ago(facts, job_type).is_none_or(|ago| ago > LATELY_S)
+        && let Some(why) = why_unserved(facts, job_type)
     {
         return Some(why);
     }
-    let patience = patience(facts, job_type);
+    let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
     let has_run = ran_ago(facts, job_type).is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
     let gets_done = |other: &&&TypeCount| {
@@ -127,13 +130,16 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
     if activity.pace.is_none() || has_blocked {
         return facts.wait_limit(Some(job_type));
     }
-    let past = activity.attempts.current().and_then(|attempts| attempts.of_type(job_type));
     let usual = facts.usual_pause();
-    match past.and_then(|past| past.longest_wait_s) {
+    match longest_wait(facts, job_type) {
         Some(longest) => facts.patience(Some(job_type), Some(longest.max(usual.unwrap_or(0.0)))),
         // A type without a past may have slower workers than the others.
         None => facts.patience(Some(job_type), usual).max(facts.shortest_patience(Some(job_type)) * 2.0),
     }
+}
+
+fn longest_wait(facts: Facts<'_>, job_type: &str) -> Option<f64> {
+    facts.sample.activity.attempts.current()?.of_type(job_type)?.longest_wait_s
 }
 
 /// Seconds since a job of this type was last known to run.

@@ -14,7 +14,7 @@ use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
 use super::recognize::Draft;
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
-use crate::queue::observe::place_states;
+use crate::queue::observe::{look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
 use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
 use crate::queue::sql::{LibraryBuilder, Statements, Types, plain_library};
@@ -309,6 +309,11 @@ impl Queue {
                 (*library, missing)
             }
         };
+        let mut index_schema = None;
+        if let Some(lookup) = &library.index_schema {
+            index_schema = Box::pin(look_up(session, lookup)).await?;
+            session.set_index_schema(&relation, index_schema.as_deref());
+        }
         let builder = LibraryBuilder::new(&profile, &library, &types);
         // Planning every statement is most of the cost of opening a queue.
         let checks_plans = match profile.library {
@@ -342,6 +347,7 @@ impl Queue {
             types,
             completed,
             sequence,
+            index_schema,
             missing,
             refused: Default::default(),
             postponed: Default::default(),

@@ -34,6 +34,7 @@ impl Queue {
             types: old.types.clone(),
             completed: old.completed.clone(),
             sequence: old.sequence.clone(),
+            index_schema: old.index_schema.clone(),
             refused: Default::default(),
             postponed: Default::default(),
             ..*old

@@ -25,9 +25,10 @@ impl Queue {
         let mover = library.mover.as_ref();
         let is_refused =
             |action: &JobAction| self.profile().is_guessed() || !library.action(*action).is_offered();
+        let is_foreign = self.profile().library.is_some() || self.profile().schema != "pgwake";
         Ways {
             library: self.profile().library_name().map(str::to_owned),
-            is_foreign: self.profile().library.is_some() || self.profile().schema != "pgwake",
+            is_foreign,
             always_wakes: library.always_wakes,
             retry_adds_row: library.retry_adds_row,
             rescue: library.rescue.clone().map(|mut rescue| {
@@ -38,6 +39,7 @@ impl Queue {
             lacks_lease_ends: library.lease.until == NO_TIME,
             lease_assumption: self.profile().lease_assumption(),
             lacks_due_times: self.lacks_due_times(),
+            may_disconnect: is_foreign && !library.keeps_connection,
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
             limits: Vec::new(),
         }
@@ -112,6 +114,31 @@ impl Queue {
             more: jobs >= ROWS.unsigned_abs(),
             longest_s: seconds(&row, 1)?.unwrap_or(0.0),
         }))
+    }
+
+    /// Whether jobs can be overdue although none is scheduled.
+    pub(crate) fn has_recurring_jobs(&self) -> bool {
+        self.inner.library.mover.as_ref().is_some_and(|mover| mover.has_recurring)
+    }
+
+    /// The library's poll interval in seconds, unless a wake-up should have started one of the ready jobs.
+    pub(crate) async fn awaited_poll(
+        &self,
+        session: &Session,
+        has_ready: bool,
+    ) -> Result<Option<f64>, Error> {
+        let Some(poll) = &self.inner.library.poll else { return Ok(None) };
+        let sql = &self.inner.sql.activity.awaits_poll;
+        if has_ready && !sql.is_empty() {
+            session.doubt(sql);
+            let rows = self.query(session, sql, &[(&ROWS, Type::INT8)]).await?;
+            if let Some(row) = rows.first()
+                && !row.field::<bool>(0)?
+            {
+                return Ok(None);
+            }
+        }
+        Ok(Some(f64::from(poll.seconds)))
     }
 
     /// Jobs per second that became due lately and are still ready. `None` if there are more than `cap`.

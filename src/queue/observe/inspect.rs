@@ -11,7 +11,7 @@ use tokio_postgres::types::Type;
 use super::evidence::read_lockers;
 use crate::model::{
     ByType, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles, PlaceInLine,
-    Reading, TableFacts, TypeCount,
+    Reading, TableFacts, TypeCount, as_age,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::queue::{Queue, shown_id, used_params};
@@ -67,7 +67,7 @@ impl Queue {
                         job_type: r.clean_text(1)?.unwrap_or_default(),
                         named_queue: r.clean_text(5)?,
                         jobs: number(r, 2)?.unwrap_or(0),
-                        edge: r.field(3)?,
+                        edge: as_age(r.field(3)?),
                         times: (state == JobState::Done).then(|| times(r)).transpose()?,
                         is_estimate: false,
                     })

@@ -2,7 +2,7 @@
 
 use tokio_postgres::types::Type;
 
-use crate::model::{ByType, TypeCount};
+use crate::model::{ByType, TypeCount, as_age};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::Queue;
 use crate::queue::plans::{AS_MONITOR, walk};
@@ -26,7 +26,7 @@ impl Queue {
             let jobs = row.field::<i64>(2)?.unsigned_abs();
             if jobs > 0 {
                 let (key, job_type) = (row.field(0)?, row.clean_text(1)?.unwrap_or_default());
-                let edge = row.field(3)?;
+                let edge = as_age(row.field(3)?);
                 ready.beyond.push(TypeCount { key, job_type, jobs, edge, ..TypeCount::default() });
             }
         }

@@ -5,7 +5,7 @@ use tokio_postgres::types::Type;
 
 use super::causes::Failure;
 use super::sql::EXTENT;
-use crate::model::{Cause, JobState, TypeCount};
+use crate::model::{Cause, JobState, TypeCount, as_age};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::plans::{AS_MONITOR, Affordable, Part, flaw, relations, sizes};
 use crate::queue::{Queue, Scan};
@@ -218,7 +218,7 @@ fn read_sampled_type(row: &Row) -> Result<SampledType, Error> {
             job_type: text("name")?.unwrap_or_default(),
             named_queue: text("queue")?,
             jobs: number(row, "jobs")?,
-            edge: row.try_get("edge")?,
+            edge: as_age(row.try_get("edge")?),
             times: None,
             is_estimate: false,
         },

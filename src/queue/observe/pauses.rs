@@ -3,7 +3,7 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::Pause;
+use crate::model::{Pause, as_age};
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
 use crate::queue::plans::Part;
@@ -101,7 +101,8 @@ impl Queue {
         self.ensure_shown(crate::queue::Part::Ready)?;
         let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
         let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
-        let (jobs, oldest, more): (i64, Option<f64>, bool) = (row.field(0)?, row.field(1)?, row.field(2)?);
+        let (jobs, oldest, more): (i64, Option<f64>, bool) =
+            (row.field(0)?, as_age(row.field(1)?), row.field(2)?);
         // If jobs are read oldest first, any job that isn't paused is the right one. Ours are read type by type.
         let is_oldest_first = self.pauses_named_queues() && !self.inner.missing.has(Part::ReadyOrder);
         let is_cut = more && (oldest.is_none() || !is_oldest_first);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::{JobState, Lease};
+use crate::model::{JobState, Lease, as_age};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::plans::Part;
 use crate::queue::{Queue, ReadFrom, shown_id, used_params};
@@ -40,6 +40,10 @@ impl Queue {
     }
 
     pub async fn counts(&self, session: &Session, cap: i64) -> Result<CappedCounts, Error> {
+        if let Some(schema) = &self.inner.index_schema {
+            // A fleet keeps its queues open while their sessions come and go.
+            session.set_index_schema(&self.profile().relation(), Some(schema));
+        }
         let sql = &self.inner.sql.counts;
         // If every count lacks an index, the statement has no parameter.
         let ReadFrom { ready, leases } = self.read_from;
@@ -70,7 +74,7 @@ impl Queue {
         let sql = &self.inner.sql.oldest_ready;
         let params: [Param<'_>; 1] = [(&self.read_from.ready.0, Type::FLOAT8)];
         let row = session.query_one(sql, used_params(sql, &params)).await?;
-        Ok((row.field(0)?, Duration::try_from_secs_f64(row.field(1)?).unwrap_or_default()))
+        Ok((as_age(row.field(0)?), Duration::try_from_secs_f64(row.field(1)?).unwrap_or_default()))
     }
 
     /// Seconds until the next scheduled job is due; `None` if no job is scheduled.

@@ -15,7 +15,7 @@ pub const BUILTIN: &[(&str, &str)] = files! {
     "pg-boss-12.12" "pg-boss-11" "pg-boss-10" "pg-boss-9" "procrastinate-3.0" "procrastinate-2"
     "graphile-worker-0.15"
     "laravel" "symfony-messenger" "delayed-job"
-    "bullmq" "django-tasks" "dbos" "dbos-1"
+    "bullmq" "django-tasks" "dbos" "dbos-1" "good-job-3"
 };
 
 /// The first profiles of the list, up to `absurd`. See [`Profile::is_newly_known`].

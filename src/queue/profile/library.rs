@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::sections::{BlockedSql, HistorySql, JobLogSql, SessionsSql, WorkersSql};
+use super::sections::{BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, SessionsSql, WorkersSql};
 use super::{ActionSql, Partner};
 use crate::model::{Fencing, JobState, Rescue, Trouble};
 use crate::text::{clean, quote_literal};
@@ -94,6 +94,16 @@ pub struct Library {
     #[serde(default)]
     pub(in crate::queue) job_log: Vec<JobLogSql>,
     pub(in crate::queue) workers: Option<WorkersSql>,
+    /// Whether a running worker always has a session, so that missing sessions are evidence.
+    #[serde(default)]
+    pub(in crate::queue) keeps_connection: bool,
+    pub(in crate::queue) poll: Option<PollSql>,
+    /// The name of the current leader, in a library whose running workers always elect one.
+    pub(in crate::queue) leader: Option<LookupSql>,
+    /// A reason, while the library keeps its jobs in tables that the profile doesn't describe.
+    pub(in crate::queue) elsewhere: Option<LookupSql>,
+    /// The schema in which the functions of the table's indexes expect to find other functions.
+    pub(in crate::queue) index_schema: Option<LookupSql>,
     /// Alternatives, as for `history`.
     #[serde(default)]
     pub(in crate::queue) blocked: Vec<BlockedSql>,
@@ -191,6 +201,9 @@ pub(in crate::queue) struct MoverSql {
     /// The jobs that it moves. By default the scheduled ones.
     #[serde(default)]
     pub rows: Vec<RowSource>,
+    /// Whether `rows` has jobs that don't exist yet, and so don't count as scheduled.
+    #[serde(default)]
+    pub has_recurring: bool,
 }
 
 /// Rows of a state. A profile may give only the condition, or several sources if each has its own index.
@@ -355,6 +368,7 @@ impl Library {
         // Both judge workers by their heartbeats.
         self.workers = None;
         self.blocked.clear();
+        self.leader = None;
     }
 
     /// An `[index]` section that suggests the same index for every figure.

@@ -51,7 +51,7 @@ pub(in crate::queue) use library::{NO_TIME, UnknownTimes};
 pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use partner::{FoundPartner, Partner};
-pub(in crate::queue) use sections::{BlockedSql, HistorySql};
+pub(in crate::queue) use sections::{BlockedSql, HistorySql, LookupSql};
 pub(super) use shape::{COLUMNS, Code, Column, Kind, Shape, literals};
 pub(in crate::queue) use template::JOB_ID;
 pub(super) use vocabulary::{

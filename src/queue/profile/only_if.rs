@@ -17,6 +17,8 @@ impl Library {
         all.extend(self.job_log.iter().map(|log| &log.only_if));
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
         all.extend(self.workers.iter().map(|workers| &workers.only_if));
+        let lookups = [&self.leader, &self.elsewhere, &self.index_schema];
+        all.extend(lookups.into_iter().flatten().map(|lookup| &lookup.only_if));
         let sections = [&self.release, &self.retry, &self.give_up, &self.run_now];
         let sections = sections.into_iter().chain(&self.retry_cancelled).chain(&self.give_up_blocked);
         for first in sections {
@@ -43,6 +45,9 @@ impl Library {
         self.job_log.retain(|log| fits(&log.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));
+        for lookup in [&mut self.leader, &mut self.elsewhere, &mut self.index_schema] {
+            lookup.take_if(|lookup| !fits(&lookup.only_if));
+        }
         for action in self.actions_mut() {
             while !fits(&action.only_if) {
                 *action = match action.otherwise.take() {

@@ -53,3 +53,20 @@ pub(in crate::queue) struct SessionsSql {
     /// A regular expression for the statements that only a worker runs.
     pub worker: String,
 }
+
+/// A query that selects one text, or no row.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct LookupSql {
+    pub only_if: Option<String>,
+    pub select: String,
+}
+
+/// How often idle workers look for jobs by default.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct PollSql {
+    pub seconds: u32,
+    /// The condition for jobs that wait for a poll, if a wake-up starts all others.
+    pub only_for: Option<String>,
+}

@@ -26,6 +26,7 @@ pub(in crate::queue) struct ActivityStatements {
     pub repeats: String,
     pub overdue: String,
     pub became_due: String,
+    pub awaits_poll: String,
     pub workers: String,
     /// The last hour where no attempts can be read, so that only the waiting jobs are known.
     pub hour_without_attempts: String,
@@ -51,6 +52,7 @@ impl ActivityStatements {
             ("repeats", &self.repeats),
             ("overdue", &self.overdue),
             ("became_due", &self.became_due),
+            ("awaits_poll", &self.awaits_poll),
             ("library_workers", &self.workers),
         ];
         all.extend(others.map(|(name, sql)| (name.to_owned(), sql.as_str())));
@@ -76,6 +78,7 @@ impl LibraryBuilder<'_> {
             repeats: lists.repeats(missing),
             overdue: self.overdue(),
             became_due: self.became_due(missing),
+            awaits_poll: lists.awaits_poll(missing),
             workers: self.workers(),
             hour_without_attempts: lists.last_hour(&[], missing),
             ages: self.ages(),
@@ -232,6 +235,18 @@ impl LibraryBuilder<'_> {
             )
         });
         if counts.is_empty() { counts } else { format!("select {counts}") }
+    }
+
+    /// Whether the first $1 ready jobs of each source all wait for a poll.
+    fn awaits_poll(&self, missing: &MissingFigures) -> String {
+        let Some(is_polled) = self.l.poll.as_ref().and_then(|poll| poll.only_for.as_ref()) else {
+            return String::new();
+        };
+        let mut tests = Vec::new();
+        for rows in self.first_rows(&[JobState::Ready], missing) {
+            tests.push(format!("not exists (select from {rows} where ({is_polled}) is not true)"));
+        }
+        if tests.is_empty() { String::new() } else { format!("select {}", tests.join("\n   and ")) }
     }
 
     /// $1 limit. Those that were seen last come first.
