@@ -69,8 +69,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
@@ -148,8 +148,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
@@ -1116,9 +1116,9 @@ from (select name from pgwake_types where name is not null limit $2) k, lateral 
 ) c(jobs, edge);
 
 -- leases
-(select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
+(select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries, case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
 union all
-(select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $2::float8 = '-infinity' order by t."locked_until", t."id" limit $1);
+(select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries, case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $2::float8 = '-infinity' order by t."locked_until", t."id" limit $1);
 
 -- locked_rows
 with due as materialized (

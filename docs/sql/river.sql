@@ -71,8 +71,8 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
@@ -167,8 +167,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
@@ -269,8 +269,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
@@ -354,8 +354,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
@@ -817,8 +817,8 @@ union all
 
 -- leases
 select * from (
-(select left((t.id)::text, 1024), left(coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, ''), 1024), left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512), left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512), case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512), case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries from "public"."river_job" t where (t.state = 'running') limit greatest($1, 2000))
-) l(id, token, holder, kind, until, attempts, most, queue, started, expiries)
+(select left((t.id)::text, 1024), left(coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, ''), 1024), left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512), left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512), case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512), case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries, case when (t.attempted_at) is null then greatest(case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end) end, (null)::float8, (null)::bool from "public"."river_job" t where (t.state = 'running') limit greatest($1, 2000))
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked)
 order by until nulls last, id limit $1;
 
 -- locked_rows

@@ -1,6 +1,7 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
 use super::facts::Facts;
+use super::findings::job_runs_long;
 use crate::model::{Attempts, Reading, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
 
@@ -186,6 +187,9 @@ fn ends(facts: Facts<'_>) -> Answer {
     }
     match sample.counts.expired.current() {
         Some(expired @ 1..) => Answer::Yes(counted(*expired, "expired lease")),
+        _ if job_runs_long::FINDING.judge(facts).verdict.why_unjudged().is_some() => {
+            Answer::NotRecorded("how long jobs run")
+        }
         _ => Answer::Yes("none stuck".to_owned()),
     }
 }

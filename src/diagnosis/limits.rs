@@ -87,7 +87,7 @@ impl<'a> Facts<'a> {
     }
 
     /// The longest time that a job of this type took lately, and whether enough of them ran to call that usual.
-    fn longest_run(&self, job_type: &str) -> Option<(f64, bool)> {
+    pub(super) fn longest_run(&self, job_type: &str) -> Option<(f64, bool)> {
         let activity = &self.sample.activity;
         let recorded = activity.attempts.value().and_then(|attempts| attempts.of_type(job_type));
         let seen = activity.pace.iter().flat_map(|pace| &pace.runs).find(|runs| runs.job_type == job_type);
@@ -100,6 +100,17 @@ impl<'a> Facts<'a> {
 
     pub(super) fn usual_run(&self, job_type: &str) -> Option<f64> {
         self.longest_run(job_type).and_then(|(seconds, is_usual)| is_usual.then_some(seconds))
+    }
+
+    /// Whether enough jobs of any type have ended to show that jobs do end here.
+    pub(super) fn has_any_past(&self) -> bool {
+        let activity = &self.sample.activity;
+        let mut recorded = activity.attempts.value().into_iter().flat_map(|attempts| &attempts.types);
+        let seen: u64 = activity.pace.iter().flat_map(|pace| &pace.runs).map(|seen| seen.runs).sum();
+        // A table may have the ends of jobs without their starts.
+        seen >= SEEN_RUNS
+            || recorded
+                .any(|of| of.runs >= RECORDED_RUNS || of.runs == 0 && of.outcomes.last_success_s.is_some())
     }
 
     pub(super) fn run_limit(&self, job_type: &str) -> Option<f64> {

@@ -22,10 +22,13 @@ mod orphans;
 mod quantity;
 pub(crate) mod queue_row;
 mod range;
+mod run_count;
 pub mod runbook;
+mod second_run;
 pub mod series;
 mod since;
 mod standstill;
+pub(crate) mod stuck;
 mod watch;
 pub mod why_job_waits;
 

@@ -13,13 +13,15 @@ const SAME_TIME: TimeDelta = TimeDelta::milliseconds(200);
 
 /// The proof that a lease's worker is gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Death {
+pub(crate) enum Death {
     /// Its session has ended, or its heartbeats have.
     Dead,
     /// Another process runs under its name.
     Restarted,
     /// The lease follows a heartbeat, and has expired.
     Silent,
+    /// Nobody holds the lock that goes with the job.
+    Unlocked,
 }
 
 impl Death {
@@ -27,6 +29,7 @@ impl Death {
         match self {
             Self::Dead => format!("{holder} is dead"),
             Self::Restarted => format!("{holder} was restarted"),
+            Self::Unlocked => format!("{holder} has lost its lock"),
             // Profiles use such words where the worker's row is gone.
             Self::Silent if holder.is_empty() || holder.starts_with("no ") => "a worker is gone".to_owned(),
             Self::Silent => format!("{holder} has stopped sending heartbeats"),
@@ -48,12 +51,14 @@ pub(super) struct Deaths<'a> {
     gone: HashSet<&'a str>,
     /// When the oldest process of each name started.
     starts: HashMap<&'a str, DateTime<Utc>>,
+    /// The library's workers, if one of them is dead.
+    with_dead: Vec<&'a LibraryWorker>,
 }
 
 impl Deaths<'_> {
     pub(super) fn of(&self, held: Held<'_>) -> Option<Death> {
         let sample = self.facts.sample;
-        if self.gone.contains(held.holder) || self.facts.has_outlived_all(held) {
+        if self.gone.contains(held.holder) || self.has_outlived_all(held) {
             return Some(Death::Dead);
         }
         if self
@@ -66,6 +71,18 @@ impl Deaths<'_> {
         }
         let follows_heartbeat = sample.ways.leases_follow_heartbeats();
         (follows_heartbeat && held.expires.is_some_and(|at| at <= sample.taken_at)).then_some(Death::Silent)
+    }
+
+    /// Where a job doesn't name its worker: whether a worker has died, and every live one started after the job did.
+    fn has_outlived_all(&self, held: Held<'_>) -> bool {
+        let Some(since) = held.since else { return false };
+        let could_hold =
+            |worker: &&&LibraryWorker| worker.started_at.is_none_or(|start| start <= since + SAME_TIME);
+        let mut candidates =
+            self.with_dead.iter().filter(could_hold).filter(|worker| worker.is_alive(since)).peekable();
+        candidates.peek().is_some()
+            && candidates.all(|worker| !worker.is_alive(self.facts.sample.taken_at))
+            && !self.with_dead.iter().any(|worker| worker.name == held.holder)
     }
 }
 
@@ -80,7 +97,11 @@ impl<'a> Facts<'a> {
             let first = starts.entry(name).or_insert(start);
             *first = start.min(*first);
         }
-        Deaths { facts: *self, gone: self.gone_names(), starts }
+        let mut with_dead = self.library_workers().unwrap_or_default();
+        if with_dead.iter().all(|worker| worker.is_alive(self.sample.taken_at)) {
+            with_dead.clear();
+        }
+        Deaths { facts: *self, gone: self.gone_names(), starts, with_dead }
     }
 
     /// Whether a worker that's gone may hold leases, by the sums for each worker.
@@ -91,19 +112,6 @@ impl<'a> Facts<'a> {
                 Held { holder: &holder.name, since: holder.oldest_since, expires: holder.next_expiry };
             deaths.of(held).is_some()
         })
-    }
-
-    /// Where a job doesn't name its worker: whether a worker has died, and every live one started after the job did.
-    fn has_outlived_all(&self, held: Held<'_>) -> bool {
-        let (Some(workers), Some(since)) = (self.library_workers(), held.since) else { return false };
-        let could_hold =
-            |worker: &&&LibraryWorker| worker.started_at.is_none_or(|start| start <= since + SAME_TIME);
-        let mut candidates =
-            workers.iter().filter(could_hold).filter(|worker| worker.is_alive(since)).peekable();
-        let is_named = workers.iter().any(|worker| worker.name == held.holder);
-        !is_named
-            && candidates.peek().is_some()
-            && candidates.all(|worker| !worker.is_alive(self.sample.taken_at))
     }
 
     /// Who frees an expired lease. `None` if the profile doesn't say.

@@ -8,11 +8,16 @@ use super::findings::{FINDINGS, failing, find, job_repeats, job_runs_long, jobs_
 use super::findings::{
     never_claimed, rows_locked, scheduled_overdue, type_waits, unknown_state, worker_gone,
 };
-use super::orphans::{Death, Held};
+use super::orphans::Death;
+use super::second_run;
+use super::stuck::{LeaseJudge, Standing};
 use crate::model::{
-    Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Repeater, Rescuer, WorkerRow,
+    Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
 };
-use crate::text::{age, ago, attempts, count, counted};
+use crate::text::{age, ago, count, counted};
+
+/// A library's worker whose heartbeat is older than this many seconds may have been killed since.
+const JUST_SEEN_S: f64 = 2.0;
 
 /// The reason, with its evidence and what to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -129,55 +134,93 @@ fn explain_hindrance(job: &JobFacts, facts: Facts<'_>) -> Option<Why> {
 }
 
 fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
-    let now = facts.sample.taken_at;
-    let holder = job.row.holder.as_deref().unwrap_or("an unnamed worker");
-    let left = job.expires.map(|expires| (expires - now).as_seconds_f64());
-    let death = facts.deaths().of(Held { holder, since: job.started, expires: job.expires });
-    match (left, death) {
-        (Some(left), _) if left <= 0.0 => {
-            let lease = match death {
-                Some(Death::Silent) => format!("{}, its lease", Death::Silent.describe(holder)),
-                _ => format!("the lease of {holder}"),
-            };
-            let text = format!("{lease} expired {}, and {}", ago(-left), facts.about_rescue());
-            let why = because("lease-expired", facts.sample.ways.with_lease_assumption(text));
-            if facts.rescuer() == Some(Rescuer::Claim) { why } else { why.helps(JobAction::Release) }
-        }
-        (left, Some(death)) => {
-            let ends = left
-                .map_or_else(|| "has no known end".to_owned(), |left| format!("expires in {}", age(left)));
-            because(worker_gone::FINDING.name, format!("{}, and its lease {ends}", death.describe(holder)))
-                .helps(JobAction::Release)
-        }
-        (_, None) => explain_locked(job, holder, facts),
+    let lease = lease_of(job, facts);
+    let mut why = match LeaseJudge::new(facts).standing(&lease) {
+        Standing::Orphaned(death) => explain_abandoned(&lease, Some(death), facts),
+        Standing::Expired => explain_abandoned(&lease, None, facts),
+        standing => explain_locked(&lease, standing, facts),
+    };
+    if let Some(text) = second_run::seen(facts, &lease).or_else(|| second_run::suspected(facts, job)) {
+        why.text += &format!(" · it {text}");
+    }
+    why
+}
+
+/// The lease of a running job. The sample's list may lack it, or have an earlier one.
+fn lease_of(job: &JobFacts, facts: Facts<'_>) -> Lease {
+    let row = &job.row;
+    let mut leases = facts.leases().iter();
+    let listed = leases.find(|l| l.id == row.id && l.since == job.started && l.attempts == row.attempts);
+    let holder = row.holder.as_deref().filter(|name| !name.is_empty());
+    Lease {
+        holder: holder.unwrap_or("an unnamed worker").to_owned(),
+        job_type: row.job_type.clone(),
+        attempts: row.attempts,
+        since: job.started,
+        expires: job.expires,
+        ..listed.cloned().unwrap_or_default()
     }
 }
 
-/// Explains a lease that nothing proves to be an orphan.
-fn explain_locked(job: &JobFacts, holder: &str, facts: Facts<'_>) -> Why {
-    let held_s = job.started.map(|since| (facts.sample.taken_at - since).as_seconds_f64());
-    let locked =
-        format!("locked by {holder}{}", held_s.map_or_else(String::new, |s| format!(" for {}", age(s))));
+fn explain_abandoned(lease: &Lease, death: Option<Death>, facts: Facts<'_>) -> Why {
+    let holder = &lease.holder;
+    let left = lease.expires.map(|expires| (expires - facts.sample.taken_at).as_seconds_f64());
+    if let Some(death) = death
+        && !lease.is_expired(facts.sample.taken_at)
+    {
+        let ends =
+            left.map_or_else(|| "has no known end".to_owned(), |left| format!("expires in {}", age(left)));
+        let text = format!("{}, and its lease {ends}", death.describe(holder));
+        return because(worker_gone::FINDING.name, text).helps(JobAction::Release);
+    }
+    let whose = match death {
+        Some(Death::Silent) => format!("{}, its lease", Death::Silent.describe(holder)),
+        _ => format!("the lease of {holder}"),
+    };
+    let overdue_s = -left.unwrap_or(0.0);
+    let text = format!("{whose} expired {}, and {}", ago(overdue_s), facts.about_rescue());
+    let why = because("lease-expired", facts.sample.ways.with_lease_assumption(text));
+    let is_claimed_soon = facts.rescuer() == Some(Rescuer::Claim) && overdue_s <= facts.fallback_s;
+    if is_claimed_soon { why } else { why.helps(JobAction::Release) }
+}
+
+/// Explains a lease that nothing proves to be abandoned.
+fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
+    let now = facts.sample.taken_at;
+    let holder = &lease.holder;
+    let held = facts.held_s(lease).map_or_else(String::new, |s| format!(" for {}", age(s)));
+    let locked = format!("locked by {holder}{held}");
     if let Some(why) = no_worker::why_probably(facts).filter(|_| facts.reports_no_workers()) {
         return because(
             no_worker::FINDING.name,
             format!("{locked}, but there's probably no worker: {why}"),
         );
     }
-    if held_s.zip(facts.overlong_after(&job.row.job_type)).is_some_and(|(held, most)| held > most) {
+    if let Standing::Long(run) = standing {
         return because(
             job_runs_long::FINDING.name,
-            locked + &job_runs_long::compared(facts, &job.row.job_type),
+            format!("it {}", job_runs_long::describe(lease, &run)),
         );
     }
     let ways = &facts.sample.ways;
-    let is_alive = facts.workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
-        || facts.live_library_workers().is_some_and(|all| all.iter().any(|w| w.name == holder))
-        || ways.leases_follow_heartbeats();
-    if is_alive || !ways.is_foreign {
+    let is_own =
+        !ways.is_foreign || facts.workers().is_some_and(|all| all.iter().any(|w| w.name == *holder));
+    let worker = facts.live_library_workers().into_iter().flatten().find(|w| w.name == *holder);
+    if is_own || worker.is_some_and(|worker| worker.silent_s(now) < JUST_SEEN_S) {
         return because("running", format!("{holder} is running it"));
     }
-    because("running", format!("{locked}; whether that worker lives isn't recorded"))
+    let sign_of_life = match (worker, lease.expires) {
+        (Some(worker), _) => format!(
+            "its last heartbeat was {}, and it counts as dead after {}",
+            ago(worker.silent_s(now)),
+            age(worker.dead_after_s)
+        ),
+        (None, Some(end)) if ways.leases_follow_heartbeats() => {
+            format!("without another heartbeat, its lease expires in {}", age((end - now).as_seconds_f64()))
+        }
+        _ => "whether that worker lives isn't recorded".to_owned(),
+    };
+    because("running", format!("{locked}; {sign_of_life}"))
 }
 
 fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
@@ -327,7 +370,7 @@ pub fn history(
         when(at) + &ran.unwrap_or_default()
     });
     let known = [
-        ("attempts", Some(attempts(row.attempts, row.max_attempts, row.expiries))),
+        ("attempts", Some(row.runs_text())),
         ("created", job.created.map(when)),
         ("due", due),
         ("worker", worker),

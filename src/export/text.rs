@@ -9,7 +9,7 @@ use super::log::reconnect_text;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::{FINDINGS, Facts, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, describe_unlisted};
-use crate::text::{age, ago, attempts, count, counted, fit, fit_middle, pad_left, percent, rate};
+use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
 
@@ -149,7 +149,7 @@ pub fn leases(samples: &[Sample]) -> String {
             pad_left("id", 12),
             fit("type", 16),
             fit("holder", 28),
-            fit("attempt", 7)
+            fit("attempt", 10)
         );
         for l in leases {
             let expiry = match l.expires {
@@ -164,8 +164,7 @@ pub fn leases(samples: &[Sample]) -> String {
                     }
                 }
             };
-            let attempt =
-                attempts(l.attempts, l.max_attempts, l.expiries).replace(" of ", "/").replace('—', "-");
+            let attempt = l.runs_text().replace('—', "-");
             let _ = writeln!(
                 out,
                 "{}  {} {} {} {} {expiry}",
@@ -173,7 +172,7 @@ pub fn leases(samples: &[Sample]) -> String {
                 pad_left(&l.id, 12),
                 fit(&l.job_type, 16),
                 fit_middle(&l.holder, 28),
-                fit(&attempt, 7)
+                fit(&attempt, 10)
             );
         }
         if let Some(assumption) = &s.ways.lease_assumption {

@@ -117,7 +117,7 @@ pub struct Tally {
 pub struct TypeOutcomes {
     pub job_type: String,
     pub outcomes: Outcomes,
-    /// Attempts whose start and end are known.
+    /// Successes whose start and end are known. A failure may be a lease that expired or was released.
     pub runs: u64,
     pub longest_run_s: Option<f64>,
     /// The longest time from due to start.

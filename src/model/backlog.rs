@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
 use super::{
-    Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Quality, Reading, VacuumBlocker,
+    Counting, Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Quality, Reading,
+    VacuumBlocker,
 };
 
 text_enum! {
@@ -220,6 +221,8 @@ pub struct JobRow {
     pub holder: Option<String>,
     /// The last error, in one line.
     pub error: Option<String>,
+    #[serde(default, skip_serializing_if = "Counting::is_default")]
+    pub counting: Counting,
 }
 
 /// Filter for a job list. An empty filter matches all jobs.

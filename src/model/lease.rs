@@ -43,13 +43,33 @@ impl Fencing {
     }
 }
 
+/// What a table's number of attempts counts: `job.attempts_count` in a profile.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Counting {
+    #[default]
+    Claims,
+    /// Runs that have ended.
+    Ends,
+    Failures,
+    /// Runs after the first. The limit leaves the first out, too.
+    Retries,
+}
+
+impl Counting {
+    pub(crate) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
 /// The part after the queue in `queue/kind`.
 pub fn kind_within<'a>(job_type: &'a str, queue: Option<&str>) -> &'a str {
     queue.and_then(|q| job_type.strip_prefix(q)?.strip_prefix('/')).unwrap_or(job_type)
 }
 
 /// A worker's temporary claim on a job, identified by `id` and `token`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Lease {
     pub id: String,
     /// The token, or worker and number of attempts, depending on the table.
@@ -69,9 +89,56 @@ pub struct Lease {
     /// When the lease began. `None` if the table doesn't record it.
     #[serde(default, alias = "seen_since")]
     pub since: Option<DateTime<Utc>>,
+    #[serde(default, skip_serializing_if = "Counting::is_default")]
+    pub counting: Counting,
+    #[serde(default, skip_serializing_if = "RunClues::is_empty")]
+    pub run: RunClues,
+}
+
+/// Evidence on whether a run is stuck, from its row and from earlier samples.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RunClues {
+    /// Seconds that the job's own row allows it to run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeout_s: Option<f64>,
+    /// Whether its worker would hold a lock in the database, and nobody does.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_lost_lock: bool,
+    /// Without a start time: the latest of the row's other times.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_before: Option<DateTime<Utc>>,
+    /// Without a start time: the first sample that had this lease.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_seen: Option<DateTime<Utc>>,
+    /// Whether the lease didn't exist in the sample before `first_seen`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_start_seen: bool,
+    /// Whether many later jobs have come and gone, by their ids.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_overtaken: bool,
+    /// The age that the job's previous run had when this one began, if that run may still go on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub taken_over_after_s: Option<f64>,
+}
+
+impl RunClues {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl Lease {
+    /// The start, or else since when pgwake has seen the job running.
+    pub(crate) fn known_start(&self) -> Option<DateTime<Utc>> {
+        self.since.or(self.run.first_seen)
+    }
+
+    pub(crate) fn known_run_s(&self, server_now: DateTime<Utc>) -> Option<f64> {
+        Some((server_now - self.known_start()?).as_seconds_f64())
+    }
+
     pub fn is_expired(&self, server_now: DateTime<Utc>) -> bool {
         self.expires.is_some_and(|e| e <= server_now)
     }

@@ -182,6 +182,10 @@ impl<T> Reading<T> {
         self.trouble.as_ref()
     }
 
+    pub(crate) fn current_mut(&mut self) -> Option<&mut T> {
+        if self.is_current() { self.value.as_mut() } else { None }
+    }
+
     pub fn map<U>(&self, f: impl FnOnce(&T) -> U) -> Reading<U> {
         Reading {
             value: self.value.as_ref().map(f),

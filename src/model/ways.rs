@@ -47,6 +47,10 @@ impl Ways {
         self.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat)
     }
 
+    pub(crate) fn on_failure(&self) -> OnFailure {
+        self.rescue.as_ref().and_then(|rescue| rescue.on_failure).unwrap_or_default()
+    }
+
     /// `text`, followed by what is assumed about the ends of leases.
     pub(crate) fn with_lease_assumption(&self, text: String) -> String {
         match &self.lease_assumption {
@@ -82,6 +86,24 @@ pub struct Rescue {
     /// Whether the lease follows a heartbeat, so that an expired one proves that its worker has stopped.
     #[serde(default)]
     pub heartbeat: bool,
+    /// The library's setting for the length of a lease.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setting: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_failure: Option<OnFailure>,
+}
+
+/// What a worker does with the lease of a job that has failed and will be retried.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum OnFailure {
+    #[default]
+    Frees,
+    /// The retry gets a new id, so a second lease on one id is never a retry.
+    Replaces,
+    /// Nothing: the job comes back when its lease ends.
+    Waits,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use crate::model::{JobAction, JobFacts, JobMatch, JobState, Operation, Preview, 
 use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError};
-use crate::text::{age, ago, attempts, clean, clean_block, count, counted, did_you_mean, job_name};
+use crate::text::{age, ago, clean, clean_block, count, counted, did_you_mean, job_name};
 
 const MAX_JOBS: i64 = 100_000;
 
@@ -226,7 +226,7 @@ async fn preview_job(
 fn describe(facts: &JobFacts) -> String {
     let row = &facts.row;
     let state = row.state.map_or(facts.status.as_str(), |state| state.word());
-    let counted = row.attempts.map(|_| attempts(row.attempts, row.max_attempts, row.expiries));
+    let counted = row.attempts.map(|_| row.runs_text());
     let attempts = counted.map_or_else(String::new, |counted| format!(", attempts {counted}"));
     format!("{}, {state}{attempts}", job_name(&row.id, &row.job_type))
 }

@@ -11,6 +11,7 @@ use tokio::join;
 use super::account::Account;
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::PaceWatch;
+use super::runs::RunWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
 use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble};
@@ -44,6 +45,7 @@ struct Watch {
     still: Option<(StillCounts, Instant)>,
     pace: PaceWatch,
     account: Account,
+    runs: RunWatch,
 }
 
 /// What all queues of a batch share.
@@ -139,6 +141,7 @@ impl Watch {
         sample.library_workers = optional(workers, at);
         sample.activity = self.last.clone();
         sample.activity.pace = Some(self.pace.update(sample));
+        self.runs.update(sample);
         self.account.update(sample);
         doubt_counts(sample, queue.doubtful_states());
         count_blocked(sample);

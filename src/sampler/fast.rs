@@ -18,6 +18,7 @@ use super::long_lists::{KnownLists, Lists, LongLists};
 use super::low_mark::{Found, LowMark};
 use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
 use super::reading::{only_if, reading};
+use super::runs::mark_overtaken;
 use super::server_figures::{self, Clock};
 use super::standby;
 use super::survey::{Survey, SurveyPass, Surveys};
@@ -206,7 +207,13 @@ pub(super) async fn run_pass(
         };
         Box::pin(history.survey.complete(of_survey, &opened[i], &mut figures)).await;
         cost.pass_ms += figures.survey_ms;
+        let last_id = answers.others.arrived.as_ref().ok().copied().flatten();
         let mut sample = build_sample(queue, history, figures, answers.others, &server, i);
+        if let Some(last_id) = last_id
+            && !queue.arrivals_lag()
+        {
+            mark_overtaken(&mut sample, last_id);
+        }
         if is_rewound {
             // This pass may have counted the jobs just before the change.
             history.counts.clear();

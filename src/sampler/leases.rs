@@ -92,6 +92,7 @@ mod tests {
             max_attempts: Some(5),
             expiries: None,
             since: Some(at(0)),
+            ..Lease::default()
         }
     }
 

@@ -26,6 +26,7 @@ mod rates;
 mod reading;
 mod run;
 mod runner;
+mod runs;
 pub(crate) mod server_figures;
 mod setup;
 mod slow;

@@ -1,18 +1,17 @@
 //! Follows how work moves from sample to sample. It's all that's known where a library deletes finished jobs.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{HashSet, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Pace, Quality, Reading, Sample, SeenRuns};
+use crate::model::{Pace, Quality, Reading, Sample};
 
-/// Pauses and runs are forgotten after this time.
+/// Pauses are forgotten after this time.
 const MEMORY: TimeDelta = TimeDelta::minutes(30);
 /// The usual pause is known once work has moved in this many samples.
 const MOVES: u64 = 5;
 /// Workers that drain a backlog take a job within this many seconds.
 const NO_BACKLOG_S: f64 = 3.0;
-const MAX_TYPES: usize = 200;
 /// Tolerance for two measurements of one job's age, in seconds.
 const SAME: f64 = 0.2;
 
@@ -24,22 +23,23 @@ struct Moment {
     is_age_bound: bool,
     /// Jobs in all states but done, if all counts are exact.
     left: Option<u64>,
-    /// Type and start of each lease, by id and token.
-    leases: HashMap<(String, String), (String, DateTime<Utc>)>,
+    /// Id and token of each lease.
+    leases: HashSet<(String, String)>,
     has_all_leases: bool,
 }
 
 impl Moment {
-    fn of(sample: &Sample, before: Option<&Self>) -> Self {
+    fn of(sample: &Sample) -> Self {
         let c = &sample.counts;
         let exact =
             |count: &Reading<u64>| count.current().copied().filter(|_| count.quality() == Quality::Exact);
         let counts = [&c.ready, &c.scheduled, &c.running, &c.failed].into_iter();
-        let leases = sample.leases.current().into_iter().flatten().map(|lease| {
-            let key = (lease.id.clone(), lease.token.clone());
-            let first_seen = before.and_then(|before| before.leases.get(&key)).map(|(_, since)| *since);
-            (key, (lease.job_type.clone(), lease.since.or(first_seen).unwrap_or(sample.taken_at)))
-        });
+        let leases = sample
+            .leases
+            .current()
+            .into_iter()
+            .flatten()
+            .map(|lease| (lease.id.clone(), lease.token.clone()));
         Self {
             at: sample.taken_at,
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
@@ -61,13 +61,12 @@ pub(super) struct PaceWatch {
     unconfirmed: i64,
     /// Pauses that no later one has exceeded, so the first is the longest.
     pauses: VecDeque<(DateTime<Utc>, f64)>,
-    runs: BTreeMap<String, SeenRuns>,
 }
 
 impl PaceWatch {
     /// Call it before the table's rates replace the counted ones.
     pub(super) fn update(&mut self, sample: &Sample) -> Pace {
-        let now = Moment::of(sample, self.before.as_ref());
+        let now = Moment::of(sample);
         let longest_gap = sample.cost.interval_ms as f64 / 1e3 * 3.0 + 30.0;
         let is_read = sample.vitals.oldest_ready.is_current();
         let before = self.before.take().filter(|before| {
@@ -79,7 +78,6 @@ impl PaceWatch {
             None => (self.since, self.last_progress) = (now.at, None),
         }
         self.pauses.retain(|(at, _)| now.at - *at < MEMORY);
-        self.runs.retain(|_, runs| now.at - runs.last < MEMORY);
         self.before = is_read.then_some(now);
         self.with_table(sample)
     }
@@ -93,11 +91,7 @@ impl PaceWatch {
             || survey.is_some_and(|survey| survey.last_finish == Some(now.at));
         // Leases enter and leave a partial list while their jobs run.
         let is_whole = before.has_all_leases && now.has_all_leases;
-        let any_started = is_whole && now.leases.keys().any(|lease| !before.leases.contains_key(lease));
-        if sample.leases.is_current() && is_whole {
-            let ended = before.leases.iter().filter(|(lease, _)| !now.leases.contains_key(lease));
-            ended.for_each(|(_, (job_type, since))| self.add_run(job_type, before.at - *since, now.at));
-        }
+        let any_started = is_whole && !now.leases.is_subset(&before.leases);
         if !(head_moved || any_ended || any_started) {
             if now.left.is_none() && survey.is_some_and(|survey| survey.last_change == Some(now.at)) {
                 // Rows change on pages that weren't read, so jobs may be getting done.
@@ -137,17 +131,6 @@ impl PaceWatch {
         confirmed > 0 && !is_on_record
     }
 
-    fn add_run(&mut self, job_type: &str, lasted: TimeDelta, now: DateTime<Utc>) {
-        if self.runs.len() >= MAX_TYPES && !self.runs.contains_key(job_type) {
-            return;
-        }
-        let new = || SeenRuns { job_type: job_type.to_owned(), ..SeenRuns::default() };
-        let seen = self.runs.entry(job_type.to_owned()).or_insert_with(new);
-        seen.runs += 1;
-        seen.longest_s = seen.longest_s.max(lasted.as_seconds_f64().ceil());
-        seen.last = now;
-    }
-
     /// Adds what the table itself says.
     fn with_table(&self, sample: &Sample) -> Pace {
         let reading = &sample.activity.attempts;
@@ -171,7 +154,7 @@ impl PaceWatch {
                 .filter(|at| *at <= sample.taken_at + MEMORY)
                 .max(),
             longest_pause_s: pauses.max_by(f64::total_cmp),
-            runs: self.runs.values().cloned().collect(),
+            runs: Vec::new(),
         }
     }
 }

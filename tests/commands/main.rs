@@ -45,5 +45,6 @@ mod quiet_guest;
 mod roles;
 mod secrets;
 mod side_evidence;
+mod stuck_leases;
 mod time_zones;
 mod verdicts;

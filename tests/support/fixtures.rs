@@ -244,6 +244,7 @@ pub fn lease(second: u64, id: u64, holder: &str, held_s: i64, left_s: i64) -> Le
         max_attempts: Some(5),
         expiries: None,
         since: Some(at - TimeDelta::seconds(held_s)),
+        ..Lease::default()
     }
 }
 
@@ -407,6 +408,7 @@ pub fn jobs_of_mail(second: u64) -> JobList {
         expiries: None,
         holder: (state == JobState::Running).then(|| "mail-worker-7".into()),
         error: (n > 2).then(|| clean("connection to smtp-1 refused\nafter 3 tries")),
+        counting: Default::default(),
     };
     let jobs = vec![
         job(4700, JobState::Running, -132, 1),

@@ -1,13 +1,15 @@
 //! A job is started again and again, and never ends.
 
-use super::{Culprit, Facts, Judged, finding};
+use super::{Culprit, Facts, Judged, Verdict, finding};
+use crate::diagnosis::second_run;
 use crate::model::Repeater;
 use crate::text::{count, counted};
 
 finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
-    fires_when: "a job has had 10 attempts, or two of its runs ended without a result",
+    fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
+        again while an earlier run may still go on",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,
@@ -19,6 +21,23 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    let by_attempts = judge_attempts(facts);
+    if by_attempts.verdict == Verdict::Bad {
+        return by_attempts;
+    }
+    judge_second_runs(facts).unwrap_or(by_attempts)
+}
+
+fn judge_second_runs(facts: Facts<'_>) -> Option<Judged> {
+    let mut leases = facts.leases().iter().filter(|lease| second_run::is_worrying(facts, lease));
+    let first = leases.next()?;
+    let mut judged = Judged::bad(counted(leases.count() as u64 + 1, "job"));
+    judged.title = Some("a job may run twice");
+    let culprits = [Culprit::Lease(first.id.clone()), Culprit::Type(first.job_type.clone())];
+    Some(judged.blaming(culprits).because(format!("job {} {}", first.id, second_run::seen(facts, first)?)))
+}
+
+fn judge_attempts(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.repeats;
     let Some(repeats) = reading.current() else {
         return Judged::without(reading, "attempts aren't counted");

@@ -1,13 +1,15 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::stuck::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::model::Lease;
 use crate::text::{age, counted};
 
 finding! {
     name: "job-runs-long",
     title: "a job takes far too long",
-    fires_when: "a job runs far longer than its type usually does",
+    fires_when: "a job runs far longer than its type usually does, or beyond its limit. Without either, \
+        after 15 minutes or an hour",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,
@@ -21,50 +23,62 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
-    let gone = facts.gone_names();
-    let is_live = |lease: &&Lease| !lease.is_expired(s.taken_at) && !gone.contains(lease.holder.as_str());
-    // Looking up a type's past for each of thousands of leases would slow down the screen.
-    let shortest = s
-        .ways
-        .limits
-        .iter()
-        .filter_map(|limits| limits.longest_run_s)
-        .fold(facts.shortest_long_run(), f64::min);
-    let held =
-        leases.iter().filter_map(|lease| Some((lease, facts.held_s(lease).filter(|s| *s > shortest)?)));
-    let long: Vec<(&Lease, f64)> = held
-        .filter(|(lease, held_s)| {
-            is_live(lease) && facts.overlong_after(&lease.job_type).is_some_and(|most| *held_s > most)
-        })
-        .collect();
-    let Some((lease, held_s)) = long.iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
+    let mut judge = LeaseJudge::new(facts);
+    let mut long = Vec::new();
+    let mut has_undated = false;
+    for lease in leases {
+        match judge.standing(lease) {
+            Standing::Long(run) => long.push((lease, run)),
+            Standing::Undated => has_undated = true,
+            _ => {}
+        }
+    }
+    let Some((lease, run)) = long.iter().max_by(|a, b| a.1.seconds.total_cmp(&b.1.seconds)) else {
+        if has_undated {
+            return Judged::not_applicable("the table doesn't say when jobs started");
+        }
+        if s.leases.is_bound() {
+            return Judged::not_applicable("not all running jobs were found");
+        }
         return Judged::good("none");
     };
     let others = match long.len() - 1 {
         0 => String::new(),
         others => format!(" · and {}", counted(others as u64, "other job")),
     };
-    Judged::bad(counted(long.len() as u64, "job")).blaming(Culprit::of_lease(lease)).because(format!(
-        "job {} has been locked for {} by {}{}{others}",
-        lease.id,
-        age(*held_s),
-        lease.holder,
-        compared(facts, &lease.job_type)
-    ))
+    let mut judged = Judged::bad(counted(long.len() as u64, "job"));
+    if run.dated_by == DatedBy::OtherTimes {
+        judged.title = Some("a job probably takes far too long");
+    }
+    judged.blaming(Culprit::of_lease(lease)).because(format!("job {} {}{others}", lease.id, describe(lease, run)))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
     let [Culprit::Lease(id), ..] = clues.culprits else { return None };
     let lease = clues.facts.leases().iter().find(|lease| lease.id == *id)?;
-    clues.ago(clues.facts.held_s(lease)?)
+    Some(Since { at: lease.known_start()?, or_earlier: lease.since.is_none() && !lease.run.is_start_seen })
 }
 
-/// `, and mail usually takes up to 0.2s`.
-pub(in crate::diagnosis) fn compared(facts: Facts<'_>, job_type: &str) -> String {
-    let kind = if job_type.is_empty() { "a job" } else { job_type };
-    match (facts.run_limit(job_type), facts.usual_run(job_type)) {
-        (Some(limit), _) => format!(", and the limit for {kind} is {}", age(limit)),
-        (None, Some(usual)) => format!(", and {kind} usually takes up to {}", age(usual.max(0.1))),
-        (None, None) => String::new(),
-    }
+/// `has been locked for 4m00s by w1, and mail usually takes up to 0.2s; its worker may be alive`.
+pub(in crate::diagnosis) fn describe(lease: &Lease, run: &LongRun) -> String {
+    let time = age(run.seconds);
+    let by = if lease.holder.is_empty() { String::new() } else { format!(" by {}", lease.holder) };
+    let held = match run.dated_by {
+        DatedBy::Start => format!("has been locked for {time}{by}"),
+        DatedBy::Watching => format!("has been locked for at least {time}{by}"),
+        DatedBy::OtherTimes => {
+            format!("may have been locked for {time}{by} (no start is recorded; its other times are a hint)")
+        }
+    };
+    let kind = if lease.job_type.is_empty() { "a job" } else { &lease.job_type };
+    let limit = age(run.limit.seconds);
+    let compared = match run.limit.basis {
+        Basis::Configured => format!("the limit for {kind} is {limit}"),
+        Basis::Timeout => format!("its own timeout is {limit}"),
+        Basis::OwnPast { usual_s } => format!("{kind} usually takes up to {}", age(usual_s.max(0.1))),
+        Basis::OtherJobs => format!("other jobs have ended; without a usual time for {kind}, the limit is {limit}"),
+        Basis::NoPast => format!("without a usual time for {kind}, the limit is {limit}"),
+    };
+    let worker = if run.is_worker_alive { "counts as alive" } else { "may be alive" };
+    format!("{held}, and {compared}; its worker {worker}")
 }

@@ -1,9 +1,10 @@
 //! A worker that's proven to be gone still holds leases, so no other worker runs those jobs.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::orphans::{Death, Held};
+use crate::diagnosis::stuck::LeaseJudge;
 use crate::model::Lease;
 use crate::text::counted;
 
@@ -25,16 +26,20 @@ fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
     let follows_heartbeat = s.ways.leases_follow_heartbeats();
-    if !s.workers.is_current() && !s.library_workers.is_current() && !follows_heartbeat {
+    let orphans = find_orphans(facts, leases);
+    if orphans.is_empty() && !s.workers.is_current() && !s.library_workers.is_current() && !follows_heartbeat {
         return Judged::unread(&s.workers);
     }
-    let orphans = find_orphans(facts, leases);
     let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
         return Judged::good("none");
     };
     let jobs = counted(leases.len() as u64, "job");
     let last_end = leases.iter().map(|lease| lease.expires).collect::<Option<Vec<_>>>();
-    let until = facts.about_wait_for_rescue(last_end.and_then(|ends| ends.into_iter().max()));
+    let until = if *death == Death::Unlocked {
+        "until another worker takes over".to_owned()
+    } else {
+        facts.about_wait_for_rescue(last_end.and_then(|ends| ends.into_iter().max()))
+    };
     let others = match orphans.len() - 1 {
         0 => String::new(),
         others => format!(" · and {}", counted(others as u64, "other worker")),
@@ -66,24 +71,12 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 }
 
 /// The leases of each worker that is gone. Those of paused jobs hurt nobody.
-fn find_orphans<'a>(facts: Facts<'_>, leases: &'a [Lease]) -> BTreeMap<(&'a str, Death), Vec<&'a Lease>> {
-    let mut by_holder: HashMap<&str, Vec<&Lease>> = HashMap::new();
-    for lease in leases.iter().filter(|l| !facts.pauses().iter().any(|pause| pause.covers(&l.job_type))) {
-        by_holder.entry(&lease.holder).or_default().push(lease);
-    }
+fn find_orphans<'a>(facts: Facts<'a>, leases: &'a [Lease]) -> BTreeMap<(&'a str, Death), Vec<&'a Lease>> {
     let mut orphans: BTreeMap<_, Vec<&Lease>> = BTreeMap::new();
-    let deaths = facts.deaths();
-    for (holder, leases) in by_holder {
-        // Looking up the worker for each of thousands of leases would slow down the screen.
-        let since = leases.iter().filter_map(|lease| lease.since).min();
-        let expires = leases.iter().filter_map(|lease| lease.expires).min();
-        if deaths.of(Held { holder, since, expires }).is_none() {
-            continue;
-        }
-        for lease in leases {
-            if let Some(death) = deaths.of(Held { holder, since: lease.since, expires: lease.expires }) {
-                orphans.entry((holder, death)).or_default().push(lease);
-            }
+    let judge = LeaseJudge::new(facts);
+    for lease in leases.iter().filter(|l| !facts.pauses().iter().any(|pause| pause.covers(&l.job_type))) {
+        if let Some(death) = judge.death(lease) {
+            orphans.entry((lease.holder.as_str(), death)).or_default().push(lease);
         }
     }
     orphans

@@ -33,6 +33,7 @@ impl Queue {
             retry_adds_row: library.retry_adds_row,
             rescue: library.rescue.clone().map(|mut rescue| {
                 rescue.name = rescue.name.as_deref().map(clean);
+                rescue.setting = rescue.setting.as_deref().map(clean);
                 rescue
             }),
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),

@@ -10,8 +10,8 @@ use tokio_postgres::types::Type;
 
 use super::evidence::read_lockers;
 use crate::model::{
-    ByType, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles, PlaceInLine,
-    Reading, TableFacts, TypeCount, as_age,
+    ByType, Counting, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles,
+    PlaceInLine, Reading, TableFacts, TypeCount, as_age,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::queue::{Queue, shown_id, used_params};
@@ -105,8 +105,8 @@ impl Queue {
         }
         let rows = self.query(session, sql, used_params(sql, &params)).await?;
         match &query.cause {
-            Some(cause) => jobs_of_cause(&rows, cause, limit),
-            None => rows.iter().map(job_row).collect(),
+            Some(cause) => jobs_of_cause(&rows, cause, limit, self.counting()),
+            None => rows.iter().map(|row| job_row(row, self.counting())).collect(),
         }
     }
 
@@ -117,7 +117,7 @@ impl Queue {
         let rows = session.query(sql, &[(&id, Type::TEXT)]).await?;
         let Some(r) = rows.first() else { return Ok(None) };
         Ok(Some(JobFacts {
-            row: job_row(r)?,
+            row: job_row(r, self.counting())?,
             status: r.clean_text(9)?.unwrap_or_default(),
             key: r.clean_text(10)?,
             created: r.field(11)?,
@@ -225,20 +225,20 @@ fn payload_pattern(field: &str, value: &str) -> String {
 }
 
 /// Keeps the first `limit` jobs of each state whose errors have this cause.
-fn jobs_of_cause(rows: &[Row], cause: &str, limit: i64) -> Result<Vec<JobRow>, Error> {
+fn jobs_of_cause(rows: &[Row], cause: &str, limit: i64, counting: Counting) -> Result<Vec<JobRow>, Error> {
     let (mut jobs, mut listed) = (Vec::new(), BTreeMap::<Option<&str>, i64>::new());
     for row in rows {
         let of_state = listed.entry(row.field(0)?).or_default();
         if *of_state < limit && has_cause(&row.text(7)?.unwrap_or_default(), cause) {
             *of_state += 1;
-            jobs.push(job_row(row)?);
+            jobs.push(job_row(row, counting)?);
         }
     }
     Ok(jobs)
 }
 
 /// Reads columns 0–8, which are the same for a list and for one job.
-fn job_row(r: &Row) -> Result<JobRow, Error> {
+fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
     Ok(JobRow {
         id: r.text(1)?.as_deref().map(shown_id).unwrap_or_default(),
         job_type: r.clean_text(2)?.unwrap_or_default(),
@@ -249,6 +249,7 @@ fn job_row(r: &Row) -> Result<JobRow, Error> {
         expiries: r.field(8)?,
         holder: r.clean_text(6)?,
         error: r.text(7)?.as_deref().map(summary),
+        counting,
     })
 }
 

@@ -5,9 +5,10 @@ use std::time::Duration;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::{JobState, Lease, as_age};
+use crate::model::{Counting, JobState, Lease, RunClues, as_age};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::plans::Part;
+use crate::queue::profile::AttemptsCount;
 use crate::queue::{Queue, ReadFrom, shown_id, used_params};
 
 /// Jobs per state: the count, and whether it was capped. `None` if unavailable, see [`Queue::missing_figures`].
@@ -88,7 +89,16 @@ impl Queue {
         let sql = self.leases_sql()?;
         let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
         let rows = self.query(session, sql, used_params(sql, &params)).await?;
-        rows.iter().map(lease).collect()
+        rows.iter().map(|row| lease(row, self.counting())).collect()
+    }
+
+    pub(super) fn counting(&self) -> Counting {
+        let profile = self.profile();
+        let of_layout = profile.layout.as_ref().and_then(|layout| layout.attempts_count);
+        match of_layout.unwrap_or(profile.attempts_count) {
+            AttemptsCount::Failures => Counting::Failures,
+            AttemptsCount::Claims => self.inner.library.job.attempts_count,
+        }
     }
 
     pub(super) fn leases_sql(&self) -> Result<&str, Error> {
@@ -130,7 +140,7 @@ impl Queue {
     }
 }
 
-pub(in crate::queue) fn lease(row: &Row) -> Result<Lease, Error> {
+pub(in crate::queue) fn lease(row: &Row, counting: Counting) -> Result<Lease, Error> {
     let text = |i: usize| Ok::<_, Error>(row.clean_text(i)?.unwrap_or_default());
     Ok(Lease {
         id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),
@@ -143,5 +153,14 @@ pub(in crate::queue) fn lease(row: &Row) -> Result<Lease, Error> {
         named_queue: row.clean_text(7)?,
         since: row.field(8)?,
         expiries: row.field(9)?,
+        counting,
+        run: RunClues {
+            not_before: row.field(10)?,
+            timeout_s: row
+                .field::<Option<f64>>(11)?
+                .filter(|seconds| seconds.is_finite() && *seconds > 0.0),
+            has_lost_lock: row.field::<Option<bool>>(12)? == Some(true),
+            ..RunClues::default()
+        },
     })
 }

@@ -331,6 +331,7 @@ impl<'a> LayoutSql<'a> {
             expiries: whole(Role::Expiries),
             created_at: self.time(Role::CreatedAt),
             started_at: self.time(Role::StartedAt).or_else(|| self.time(Role::LockedAt)),
+            updated_at: self.last_change(),
             finished_at: match ends.as_slice() {
                 [] | [_] => ends.first().cloned(),
                 all => Some(format!("coalesce({})", all.join(", "))),
@@ -340,6 +341,11 @@ impl<'a> LayoutSql<'a> {
             key: sql(Role::Key),
             ..JobSql::default()
         }
+    }
+
+    fn last_change(self) -> Option<String> {
+        let column = self.shape.column("updated_at").or_else(|| self.shape.column("updatedAt"));
+        self.time_of(column.filter(|column| column.kind.is_time())?).ok()
     }
 
     fn lease(self) -> LeaseSql {

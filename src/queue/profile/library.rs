@@ -13,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::sections::{BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, SessionsSql, WorkersSql};
 use super::{ActionSql, Partner};
-use crate::model::{Fencing, JobState, Rescue, Trouble};
+use crate::model::{Counting, Fencing, JobState, Rescue, Trouble};
 use crate::text::{clean, quote_literal};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -166,11 +166,19 @@ pub struct JobSql {
     pub run_at: String,
     pub attempts: Option<String>,
     pub max_attempts: Option<String>,
+    #[serde(default, skip_serializing_if = "Counting::is_default")]
+    pub attempts_count: Counting,
     /// Number of leases that ended without a result, if attempts don't include them.
     pub expiries: Option<String>,
     pub created_at: Option<String>,
     /// When the job's last attempt started.
     pub started_at: Option<String>,
+    /// When the row last changed. Without `started_at`, it's a hint at the start of a run.
+    pub updated_at: Option<String>,
+    /// Seconds that this job may run; null if it has no limit of its own.
+    pub timeout: Option<String>,
+    /// Whether a running job's worker would hold a lock in the database, and nobody does.
+    pub has_lost_lock: Option<String>,
     pub finished_at: Option<String>,
     pub error: Option<String>,
     /// The worker that ran a job that isn't running any more. By default `lease.holder`.
@@ -364,6 +372,7 @@ impl Library {
         let job = &mut self.job;
         (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
+        job.has_lost_lock = None;
         self.history.clear();
         // Both judge workers by their heartbeats.
         self.workers = None;

@@ -4,7 +4,7 @@ use super::page::Page;
 use super::{events, workers};
 use crate::diagnosis::Culprit;
 use crate::model::{Backlog, Cause, JobRow, JobState, Percentiles, Quality};
-use crate::text::{age, ago, attempts, count, counted, fit_apart, millis, pad_left};
+use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
 use crate::tui::screens::jobs::state_cell;
 use crate::tui::state::lists::{COUNTED, TypeLine};
 use crate::tui::widgets::reading::cause_jobs;
@@ -124,7 +124,7 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     page.rows.push(field(ui, "state", vec![state_cell(ui, job, is_expired)]));
     page.fields([
         (if is_running { "lease ends" } else { "due" }, clock(job.due.filter(|_| has_due))),
-        ("attempts", attempts(job.attempts, job.max_attempts, job.expiries)),
+        ("attempts", job.runs_text()),
         ("worker", job.holder.as_ref().or_else(|| facts?.ran_by()).cloned().unwrap_or_default()),
         ("created", clock(facts.and_then(|facts| facts.created))),
         ("started", clock(facts.and_then(|facts| facts.started))),

@@ -4,7 +4,7 @@ use super::events;
 use super::page::Page;
 use crate::diagnosis::Culprit;
 use crate::model::Lease;
-use crate::text::{age, attempts, fit_middle};
+use crate::text::{age, fit_middle};
 use crate::tui::Role;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
 use crate::tui::widgets::lease::expiry_bar;
@@ -28,7 +28,7 @@ pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
     page.fields([
         ("job", lease.id.clone()),
         ("type", lease.job_type.clone()),
-        ("attempts", attempts(lease.attempts, lease.max_attempts, lease.expiries)),
+        ("attempts", lease.runs_text()),
         ("held since", lease.since.map(since).unwrap_or_default()),
     ]);
     page.rows.push(field(ui, "expiry", expiry_bar(ui, &lease.holder, lease.expires, now)));

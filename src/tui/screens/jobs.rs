@@ -6,7 +6,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use crate::config::keys::Action;
 use crate::diagnosis::why_job_waits::is_growing;
 use crate::model::{Backlog, Cause, JobRow, JobState, Quality, Reading, TableFacts, kind_within};
-use crate::text::{age, ago, attempts, bytes_count, count, counted, fit, fit_apart, millis, percent};
+use crate::text::{age, ago, bytes_count, count, counted, fit, fit_apart, millis, percent};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::Row;
@@ -334,7 +334,7 @@ fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
         grid::text_cell(ui, &job.id, w[0], Role::Text),
         vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
         grid::right_cell(ui, &due, w[2], Role::Text),
-        grid::right_cell(ui, &attempts(job.attempts, job.max_attempts, job.expiries), w[3], Role::Text),
+        grid::right_cell(ui, &job.runs_text(), w[3], Role::Text),
         grid::text_cell(ui, holder, w[4], Role::Text),
         vec![ui.piece(fit(error, w[5]), Role::Dim)],
     ]

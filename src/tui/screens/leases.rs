@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::model::{Lease, Sample, kind_within};
-use crate::text::{age, attempts, count, counted, wrap};
+use crate::text::{age, count, counted, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
@@ -88,7 +88,8 @@ fn row(ui: Ui<'_>, lease: &Lease, w: &[usize]) -> Vec<Vec<Piece>> {
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
     let kind = kind_within(&lease.job_type, queue.filter(|_| w[2] > 0));
-    let held = lease.since.map_or_else(|| "—".to_owned(), |since| age((now - since).as_seconds_f64()));
+    let mark = if lease.since.is_some() { "" } else { "≥" };
+    let held = lease.known_run_s(now).map_or_else(|| "—".to_owned(), |s| format!("{mark}{}", age(s)));
     let reports = holder.filter(|line| line.row.is_some());
     let backend = holder.and_then(|line| line.holder.as_ref()?.backend);
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
@@ -99,7 +100,7 @@ fn row(ui: Ui<'_>, lease: &Lease, w: &[usize]) -> Vec<Vec<Piece>> {
         grid::text_cell(ui, &lease.holder, w[3], role),
         expiry_bar(ui, &lease.holder, lease.expires, now),
         grid::right_cell(ui, &held, w[5], role),
-        grid::right_cell(ui, &attempts(lease.attempts, lease.max_attempts, lease.expiries), w[6], role),
+        grid::right_cell(ui, &lease.runs_text(), w[6], role),
         vec![reports.map_or_else(|| ui.piece("—", Role::Unknown), |line| worker_state(ui, line))],
         grid::right_cell(ui, &backend, w[8], Role::Dim),
     ]

@@ -5,11 +5,11 @@
 //! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
 use super::list_parts::{group_by_type, matches_query};
-use crate::model::JobState;
+use crate::model::{JobState, Trouble};
 use crate::postgres::raw_text;
 use crate::queue::observe::inspect::PAYLOAD;
 use crate::queue::plans::{MissingFigures, Part};
-use crate::queue::profile::{PausesSql, RowSource};
+use crate::queue::profile::{NO_TIME, PausesSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder, NAME, Statements};
 
 /// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
@@ -198,13 +198,17 @@ impl LibraryBuilder<'_> {
 
     /// $1 limit, $2 mark.
     fn leases(&self, missing: &MissingFigures) -> String {
-        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries)";
+        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked)";
         let is_placed = self.placed.contains(&JobState::Running);
         if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
             return String::new();
         }
         let lease = format!(
-            "{id}, {token}, {holder}, {kind}, {until}, {attempts}, {max}, {queue}, {started}, {expiries} as expiries",
+            "{id}, {token}, {holder}, {kind}, {until}, {attempts}, {max}, {queue}, {started}, {expiries} as expiries, \
+             {hint}, ({timeout})::float8, ({unlocked})::bool",
+            hint = self.start_hint(),
+            timeout = self.l.job.timeout.as_deref().unwrap_or("null"),
+            unlocked = self.l.job.has_lost_lock.as_deref().unwrap_or("null"),
             id = self.types.excerpt(&self.id(), ID),
             token = self.types.excerpt(&self.token(), ID),
             holder = self.text(Some(&self.l.lease.holder), NAME),
@@ -235,6 +239,29 @@ impl LibraryBuilder<'_> {
                 format!("select * from (\n({all})\n) {NAMES}\norder by until nulls last, id limit $1")
             }
         }
+    }
+
+    /// For a running job without a start time, the latest of its other times.
+    fn start_hint(&self) -> String {
+        let job = &self.l.job;
+        if matches!(self.l.unknown_times.due, Some(Trouble::Skipped(_))) {
+            return NO_TIME.to_owned();
+        }
+        let mut times: Vec<&String> = job.updated_at.iter().collect();
+        if job.run_at != NO_TIME
+            && job.run_at != self.l.lease.until
+            && Some(&job.run_at) != job.created_at.as_ref()
+        {
+            times.push(&job.run_at);
+        }
+        let mut applies = format!("({}) is null", job.started_at.as_deref().unwrap_or(NO_TIME));
+        if times.is_empty() {
+            // The creation says nothing about a later attempt.
+            applies += &format!(" and coalesce({}, 0) <= 1", Self::whole(job.attempts.as_ref()));
+        }
+        let mut times: Vec<String> = times.into_iter().map(|time| self.finite(Some(time))).collect();
+        times.push(self.finite(job.created_at.as_ref()));
+        format!("case when {applies} then greatest({}) end", times.join(", "))
     }
 
     /// $1 limit of rows to read, $2 limit of types.

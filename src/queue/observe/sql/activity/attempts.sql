@@ -39,8 +39,8 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          count(*) filter (where waits),
          count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
          bool_or(error is not null),
-         count(started - ago) filter (where not waits),
-         max(started - ago) filter (where not waits),
+         count(started - ago) filter (where outcome = 'succeeded'),
+         max(started - ago) filter (where outcome = 'succeeded'),
          max(due - started) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind

@@ -1,0 +1,298 @@
+//! Follows each run from sample to sample: since when it's there, whether it replaced another, and how long it took.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::config::Thresholds;
+use crate::diagnosis::Facts;
+use crate::diagnosis::stuck::{LeaseJudge, Standing};
+use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
+
+/// A type's runs are forgotten once none has ended for this time.
+const MEMORY: TimeDelta = TimeDelta::minutes(30);
+const MAX_TYPES: usize = 200;
+/// Runs of more seconds than this are kept one by one, because they may turn out to have been released.
+const SHORT_S: f64 = 10.0;
+const MAX_LONGER_RUNS: usize = 200;
+/// A run that had lasted this long when pgwake arrived may have been stuck all along.
+const OLD_AT_ARRIVAL: TimeDelta = TimeDelta::minutes(5);
+/// A library hands a job out again within this time after its lease has ended. Later, a person probably did.
+const RESCUED_WITHIN: TimeDelta = TimeDelta::seconds(150);
+const MAX_LAPSED: usize = 1_000;
+/// A lease that would have ended this soon after it was last seen has probably expired.
+const MOMENT: TimeDelta = TimeDelta::seconds(2);
+/// This many missing ids are more than a few rollbacks or a restart of the server use up.
+const OVERTAKEN_BY: i64 = 50;
+
+/// A lease as it was last seen.
+struct Run {
+    lease: Lease,
+    standing: Standing,
+    seen_at: DateTime<Utc>,
+}
+
+impl Run {
+    fn seconds(&self) -> f64 {
+        self.lease.known_run_s(self.seen_at).unwrap_or(0.0).max(0.0)
+    }
+
+    fn has_lapsed(&self, now: DateTime<Utc>) -> bool {
+        self.lease.is_expired(now.min(self.seen_at + MOMENT))
+    }
+
+    /// Whether this run may still go on, now that its job has another lease.
+    fn may_go_on(&self, sample: &Sample) -> bool {
+        let ways = &sample.ways;
+        // pgwake's worker stops a handler before its lease ends.
+        let is_own = sample.workers.value().into_iter().flatten().any(|w| w.name == self.lease.holder);
+        let is_dead = matches!(self.standing, Standing::Orphaned(_)) || ways.leases_follow_heartbeats();
+        let is_by_hand = ways.rescue.as_ref().is_some_and(|rescue| rescue.by == Rescuer::Nobody);
+        let is_late = self.lease.is_expired(sample.taken_at - RESCUED_WITHIN);
+        if !ways.is_foreign || is_own || is_dead || is_by_hand || is_late {
+            return false;
+        }
+        self.has_lapsed(sample.taken_at) || ways.on_failure() == OnFailure::Replaces
+    }
+}
+
+struct LongerRun {
+    id: String,
+    attempts: Option<i64>,
+    seconds: f64,
+    ended_at: DateTime<Utc>,
+    /// Whether it says what's usual.
+    counts: bool,
+}
+
+#[derive(Default)]
+struct TypeRuns {
+    short_runs: u64,
+    longest_short_s: f64,
+    longer: VecDeque<LongerRun>,
+    last: DateTime<Utc>,
+}
+
+impl TypeRuns {
+    fn add(&mut self, run: &Run, is_doubtful: bool) {
+        let seconds = run.seconds().ceil();
+        if seconds <= SHORT_S && !is_doubtful {
+            self.short_runs += 1;
+            self.longest_short_s = self.longest_short_s.max(seconds);
+            return;
+        }
+        // A release looks like an end. So a run that seemed stuck counts only if a similar one had ended before it began.
+        let has_precedent = self.longer.iter().any(|earlier| {
+            Some(earlier.ended_at - MOMENT) <= run.lease.known_start() && earlier.seconds * 2.0 >= seconds
+        });
+        if self.longer.len() >= MAX_LONGER_RUNS {
+            self.longer.pop_front();
+        }
+        self.longer.push_back(LongerRun {
+            id: run.lease.id.clone(),
+            attempts: run.lease.attempts,
+            seconds,
+            ended_at: run.seen_at,
+            counts: !is_doubtful || has_precedent,
+        });
+    }
+
+    fn summary(&self, job_type: &str) -> Option<SeenRuns> {
+        let longer = self.longer.iter().filter(|run| run.counts).map(|run| run.seconds);
+        let runs = self.short_runs + longer.clone().count() as u64;
+        let longest_s = longer.fold(self.longest_short_s, f64::max);
+        (runs > 0).then(|| SeenRuns { job_type: job_type.to_owned(), runs, longest_s, last: self.last })
+    }
+}
+
+#[derive(Default)]
+pub(super) struct RunWatch {
+    arrived_at: Option<DateTime<Utc>>,
+    /// Whether `running` has all leases of the last sample. Leases enter and leave a partial list while their jobs run.
+    was_whole: bool,
+    /// By the job's id.
+    running: HashMap<String, Run>,
+    /// Runs whose leases expired lately, and whose jobs haven't been claimed again.
+    lapsed: HashMap<String, Run>,
+    types: BTreeMap<String, TypeRuns>,
+}
+
+impl RunWatch {
+    /// Adds what's known from earlier samples to the leases and the pace of this one.
+    pub(super) fn update(&mut self, sample: &mut Sample) {
+        let now = sample.taken_at;
+        let is_whole = sample.leases.is_current() && sample.has_all_leases() && !sample.leases.is_bound();
+        if sample.leases.is_current() {
+            sample.leases = sample.leases.map(|leases| self.follow(leases, sample, is_whole));
+            self.arrived_at.get_or_insert(now);
+        }
+        self.was_whole = is_whole;
+        self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
+        self.types.retain(|_, runs| now - runs.last < MEMORY);
+        if let Some(pace) = &mut sample.activity.pace {
+            pace.runs = self.types.iter().filter_map(|(name, runs)| runs.summary(name)).collect();
+        }
+        self.remember(sample);
+    }
+
+    fn follow(&mut self, leases: &[Lease], sample: &Sample, is_whole: bool) -> Vec<Lease> {
+        let mut before = std::mem::take(&mut self.running);
+        let mut leases = leases.to_vec();
+        for lease in &mut leases {
+            match before.remove(&lease.id).or_else(|| self.lapsed.remove(&lease.id)) {
+                Some(Run { lease: same, .. }) if is_same_run(&same, lease) => {
+                    lease.run.first_seen = same.run.first_seen;
+                    lease.run.is_start_seen = same.run.is_start_seen;
+                    lease.run.taken_over_after_s = same.run.taken_over_after_s;
+                }
+                earlier => self.begin(lease, earlier, sample),
+            }
+        }
+        if is_whole && self.was_whole {
+            for run in before.into_values() {
+                self.end(run, sample);
+            }
+        }
+        leases
+    }
+
+    fn begin(&mut self, lease: &mut Lease, earlier: Option<Run>, sample: &Sample) {
+        if lease.since.is_none() {
+            lease.run.first_seen = Some(sample.taken_at);
+            lease.run.is_start_seen = self.was_whole || earlier.is_some();
+        }
+        if let Some(earlier) = earlier
+            && earlier.may_go_on(sample)
+        {
+            lease.run.taken_over_after_s = earlier.lease.known_run_s(sample.taken_at);
+        }
+        // The job is back for another attempt, so its last run didn't get it done.
+        if let Some(runs) = self.types.get_mut(&lease.job_type) {
+            runs.longer.retain(|run| run.id != lease.id || run.attempts >= lease.attempts);
+        }
+    }
+
+    fn end(&mut self, run: Run, sample: &Sample) {
+        let now = sample.taken_at;
+        if run.has_lapsed(now) {
+            if self.lapsed.len() < MAX_LAPSED {
+                self.lapsed.insert(run.lease.id.clone(), run);
+            }
+            return;
+        }
+        let longest_gap_s = sample.cost.interval_ms as f64 / 1e3 * 3.0 + 30.0;
+        let is_end_seen = (0.0..=longest_gap_s).contains(&(now - run.seen_at).as_seconds_f64());
+        let has_room = self.types.len() < MAX_TYPES || self.types.contains_key(&run.lease.job_type);
+        if matches!(run.standing, Standing::Orphaned(_)) || !is_end_seen || !has_room {
+            return;
+        }
+        let runs = self.types.entry(run.lease.job_type.clone()).or_default();
+        runs.last = now;
+        // Its length is unknown.
+        if run.lease.since.is_none() && !run.lease.run.is_start_seen {
+            return;
+        }
+        let was_old =
+            run.lease.since.zip(self.arrived_at).is_some_and(|(since, at)| at - since > OLD_AT_ARRIVAL);
+        runs.add(&run, was_old || matches!(run.standing, Standing::Long(_)));
+    }
+
+    fn remember(&mut self, sample: &Sample) {
+        let Some(leases) = sample.leases.current().filter(|leases| !leases.is_empty()) else { return };
+        // What's usual doesn't depend on when the user wants an alert.
+        let thresholds = Thresholds::default();
+        let mut judge = LeaseJudge::new(Facts::new(sample, None, &thresholds, 0.0));
+        for lease in leases {
+            let run =
+                Run { lease: lease.clone(), standing: judge.standing(lease), seen_at: sample.taken_at };
+            self.running.insert(lease.id.clone(), run);
+        }
+    }
+}
+
+fn is_same_run(a: &Lease, b: &Lease) -> bool {
+    a.token == b.token && a.holder == b.holder && a.attempts == b.attempts
+}
+
+/// Marks the leases after whose jobs many others have come and gone. `last_id` is the value of the ids' sequence.
+pub(super) fn mark_overtaken(sample: &mut Sample, last_id: i64) {
+    let counts = &sample.counts;
+    let open = [&counts.ready, &counts.scheduled, &counts.running].into_iter();
+    let open = open.chain(counts.optional().map(|(_, count)| count));
+    let Some(open) = open.map(|count| count.exact_value()).sum::<Option<u64>>() else { return };
+    let newest = last_id.saturating_sub_unsigned(open).saturating_sub(OVERTAKEN_BY);
+    for lease in sample.leases.current_mut().into_iter().flatten() {
+        lease.run.is_overtaken = lease.id.parse::<i64>().is_ok_and(|id| id <= newest);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::{Pace, Reading};
+
+    fn at(second: i64) -> DateTime<Utc> {
+        DateTime::UNIX_EPOCH + TimeDelta::seconds(second)
+    }
+
+    fn lease(id: i64, since: i64) -> Lease {
+        Lease { id: id.to_string(), attempts: Some(1), since: Some(at(since)), ..Lease::default() }
+    }
+
+    /// The last sample of a queue in which a quick job runs each second, beside the leases that `others` gives.
+    fn watch(seconds: i64, others: impl Fn(i64) -> Option<Lease>) -> Sample {
+        let mut watch = RunWatch::default();
+        let mut sample = Sample::empty("jobs", at(0));
+        sample.ways.is_foreign = true;
+        sample.activity.pace = Some(Pace::default());
+        for second in 0..=seconds {
+            let leases = others(second).into_iter().chain([lease(1_000 + second, second - 1)]);
+            sample.taken_at = at(second);
+            sample.leases = Reading::exact(leases.collect(), at(second));
+            watch.update(&mut sample);
+        }
+        sample
+    }
+
+    fn longest_s(sample: Sample) -> f64 {
+        sample.activity.pace.unwrap().runs[0].longest_s
+    }
+
+    #[test]
+    fn a_stuck_expired_or_repeated_run_is_not_usual() {
+        assert_eq!(longest_s(watch(20, |s| (s <= 12).then(|| lease(1, 0)))), 12.0);
+        assert_eq!(longest_s(watch(50, |s| (s <= 40).then(|| lease(1, 0)))), 1.0);
+        assert_eq!(longest_s(watch(20, |s| (s == 0).then(|| lease(1, -600)))), 1.0);
+        let expiring = Lease { expires: Some(at(12)), ..lease(1, 0) };
+        assert_eq!(longest_s(watch(20, |s| (s <= 12).then(|| expiring.clone()))), 1.0);
+        let released = watch(20, |s| match s {
+            0..=12 => Some(lease(1, 0)),
+            15 => Some(Lease { attempts: Some(2), ..lease(1, 15) }),
+            _ => None,
+        });
+        assert_eq!(longest_s(released), 1.0);
+    }
+
+    #[test]
+    fn long_runs_that_follow_each_other_become_usual() {
+        assert_eq!(longest_s(watch(90, |s| Some(lease(s / 40, s / 40 * 40)))), 39.0);
+    }
+
+    #[test]
+    fn a_run_without_a_start_counts_from_its_first_sample() {
+        let sample = watch(20, |s| (s >= 5).then(|| Lease { since: None, ..lease(1, 0) }));
+        assert_eq!(sample.leases.value().unwrap()[0].known_run_s(at(20)), Some(15.0));
+    }
+
+    #[test]
+    fn a_second_lease_is_a_takeover_only_after_an_expiry() {
+        for (expires, after_s) in [(10, Some(13.0)), (99, None)] {
+            let sample = watch(20, |s| match s {
+                0..=9 => Some(Lease { expires: Some(at(expires)), ..lease(1, 0) }),
+                10..=12 => None,
+                _ => Some(Lease { attempts: Some(2), ..lease(1, 13) }),
+            });
+            assert_eq!(sample.leases.value().unwrap()[0].run.taken_over_after_s, after_s);
+        }
+    }
+}
