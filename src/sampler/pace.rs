@@ -21,6 +21,7 @@ struct Moment {
     oldest_s: Option<f64>,
     /// Whether an older job may exist, so that a change of the age needn't mean that a job was claimed.
     is_age_bound: bool,
+    ready: Option<u64>,
     /// Jobs in all states but done, if all counts are exact.
     left: Option<u64>,
     /// Id and token of each lease.
@@ -43,6 +44,7 @@ impl Moment {
         Self {
             at: sample.taken_at,
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
+            ready: exact(&c.ready),
             is_age_bound: sample.vitals.oldest_ready.is_bound() && sample.survey.is_some(),
             left: counts.chain(c.optional().map(|(_, count)| count)).map(exact).sum(),
             leases: leases.collect(),
@@ -84,8 +86,12 @@ impl PaceWatch {
 
     fn compare(&mut self, before: &Moment, now: &Moment, sample: &Sample) {
         let seconds = (now.at - before.at).as_seconds_f64();
+        // A busy server measures the age well after the sample's time. With the same jobs, the age only has to grow.
+        let has_same_jobs =
+            now.ready.is_some() && now.ready == before.ready && sample.flow.arrived.current() == Some(&0.0);
+        let least_growth = if has_same_jobs { 0.0 } else { seconds - SAME };
         let head_moved = !now.is_age_bound
-            && before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + seconds - SAME));
+            && before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + least_growth));
         let survey = sample.survey.as_ref();
         let any_ended = self.has_any_left(before, now, sample)
             || survey.is_some_and(|survey| survey.last_finish == Some(now.at));
@@ -199,6 +205,19 @@ mod tests {
             watch.update(&sample)
         });
         assert_eq!(paces.collect::<Vec<_>>()[7].longest_pause_s, Some(0.0));
+    }
+
+    #[test]
+    fn an_age_that_was_measured_late_is_no_progress() {
+        let mut watch = PaceWatch::default();
+        for (second, oldest_s) in [(0, 40.6), (1, 41.0)] {
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            let mut sample = Sample::empty("jobs", at);
+            sample.counts.ready = Reading::exact(5, at);
+            sample.flow.arrived = Reading::estimate(0.0, at);
+            sample.vitals.oldest_ready = Reading::exact(Some(oldest_s), at);
+            assert_eq!(watch.update(&sample).last_progress, None);
+        }
     }
 
     #[test]
