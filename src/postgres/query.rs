@@ -16,7 +16,8 @@ impl Session {
     /// Runs one statement. It's unnamed (unless `plan_once` is in effect), so it works behind poolers. Fails if the
     /// server refuses it, the session ends, or the deadline passes.
     pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
-        let rows = self.approve_and_run(sql, params).await;
+        // Boxed, or every future that runs statements grows by this one, and overflows the stack of a debug build.
+        let rows = Box::pin(self.approve_and_run(sql, params)).await;
         if let Err(error) = &rows {
             self.doubts.note_failure(sql, error);
             let is_limit =
@@ -39,7 +40,7 @@ impl Session {
         let plan = self.known_plan(sql);
         let guard = Guard::default();
         let run = self.run_guarded(&guard, sql, plan.as_ref(), params);
-        self.within_deadline(async { join!(biased; run, self.plan(sql, params)).0 }).await
+        Box::pin(self.within_deadline(async { join!(biased; run, self.plan(sql, params)).0 })).await
     }
 
     pub(crate) async fn query_catalog_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
