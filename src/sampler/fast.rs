@@ -251,6 +251,10 @@ fn needs_lock_check(last: &Sample) -> bool {
     has_expired || oldest.is_some_and(|seconds| seconds >= LOCK_CHECK_AFTER)
 }
 
+fn locks_not_asked() -> Reading<LockedRows> {
+    Reading::unknown(Trouble::NotApplicable(LockedRows::NOT_ASKED.to_owned()))
+}
+
 /// Growth of the notification queue per second. A single burst isn't a trend, so it must have grown in both halves of the
 /// period. An unknown value starts a new measurement.
 fn measure_growth(history: &mut History, usage: &Reading<f64>, now: DateTime<Utc>) -> Reading<f64> {
@@ -303,7 +307,7 @@ fn collect_evidence(
         row_security: server.row_security.map(|all| all[queue_index]),
         locked_rows: match locked {
             Some(answer) => reading(answer, now),
-            None => Reading::unknown(Trouble::NotApplicable(LockedRows::NOT_ASKED.to_owned())),
+            None => locks_not_asked(),
         },
         queue_growth: measure_growth(history, &server.usage, now),
         hidden: server.connections.map(|(_, hidden, _)| hidden.clone()),
@@ -426,6 +430,13 @@ fn build_sample(
         survey: figures.survey,
         ..Sample::default()
     };
+    // The first pass asks before it knows whether any job waits.
+    if !sample.evidence.locked_rows.is_current()
+        && sample.counts.ready.is_current()
+        && !needs_lock_check(&sample)
+    {
+        sample.evidence.locked_rows = locks_not_asked();
+    }
     sample.evidence.idle_waits = measure_idle_waits(history, &sample);
     if clock.in_recovery {
         standby::clear_unknown_in_sample(&mut sample);
