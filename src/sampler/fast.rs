@@ -402,6 +402,7 @@ fn build_sample(
         history.inserts.correct(&mut job_counts);
     }
     let mut flow = calculate_flow(&history.counts, &job_counts, &reported);
+    history.inserts.doubt(&mut flow, now);
     if let Some(done) = figures.done.filter(|_| !flow.done.is_current()) {
         flow.done = done;
     }

@@ -3,10 +3,14 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::rates::JobCounts;
+use super::rates::{DONE_WINDOW, JobCounts};
+use crate::model::{Flow, Reading};
 
 /// A session reports its statistics within this time. Jobs that it hasn't reported by then weren't inserted, but revived.
 const LONGEST_LAG: TimeDelta = TimeDelta::seconds(60);
+
+/// It usually does so within this time.
+const USUAL_LAG: TimeDelta = TimeDelta::seconds(12);
 
 #[derive(Default)]
 pub(super) struct LaggingCounter {
@@ -16,6 +20,10 @@ pub(super) struct LaggingCounter {
     /// Jobs that `total` has, and the server's count doesn't yet.
     unreported: i64,
     last_ahead: DateTime<Utc>,
+    /// The first sample, whose jobs may not have been reported either. It explains one lump.
+    first: Option<JobCounts>,
+    /// When it did.
+    explained_at: Option<DateTime<Utc>>,
 }
 
 struct Before {
@@ -38,9 +46,33 @@ impl LaggingCounter {
                 self.last_ahead = counts.at;
             }
             self.unreported += arrived - reported;
-            self.total += arrived;
+            self.total += arrived - self.explain(arrived - growth, counts.at);
+        } else {
+            self.first = Some(counts.clone());
         }
         counts.arrived = Ok(Some(self.total));
+    }
+
+    /// How many of these inserts, whose jobs never showed up, may be from before the first sample.
+    fn explain(&mut self, unseen: i64, now: DateTime<Utc>) -> i64 {
+        let first = self.first.take_if(|first| unseen > 0 && now - first.at <= USUAL_LAG);
+        let explained = first.and_then(|first| first.left).unwrap_or(0).min(unseen);
+        if explained > 0 {
+            self.explained_at = Some(now);
+        }
+        explained
+    }
+
+    /// Makes lower bounds of the rates that may lack real jobs for that reason.
+    pub(super) fn doubt(&self, flow: &mut Flow, now: DateTime<Utc>) {
+        if self.explained_at.is_none_or(|at| now - at > DONE_WINDOW) {
+            return;
+        }
+        for rate in [&mut flow.arrived, &mut flow.done] {
+            if let Some(value) = rate.current() {
+                *rate = Reading::at_least(*value, now);
+            }
+        }
     }
 }
 
@@ -64,6 +96,11 @@ mod tests {
     #[test]
     fn jobs_count_when_they_show_up_and_not_again_when_they_are_reported() {
         assert_eq!(corrected(&[(0, 50, 0), (1, 51, 12), (11, 62, 12), (12, 65, 12)]), [0, 12, 12, 15]);
+    }
+
+    #[test]
+    fn jobs_from_before_the_first_sample_dont_count_when_they_are_reported() {
+        assert_eq!(corrected(&[(0, 0, 250), (1, 250, 250), (2, 253, 250)]), [0, 0, 3]);
     }
 
     #[test]
