@@ -292,8 +292,11 @@ impl SlowSampler {
         wanted: &str,
         payload: bool,
     ) -> Result<Option<JobDetail>, Error> {
+        // The search for a type may run into its own time limit, which is an answer, too.
+        let deadline = DEADLINE + self.setup.sampling.probe_timeout;
         let (session, queue) = self.find_queue(name).await?;
-        let found = with_deadline(queue.find_id(session, wanted)).await;
+        let found = timeout(deadline, queue.find_id(session, wanted)).await;
+        let found = found.unwrap_or(Err(Error::Deadline(deadline)));
         let Some(id) = self.drop_if_lost(found)? else { return Ok(None) };
         self.job(name, &id, payload).await.map(Some)
     }
