@@ -99,7 +99,12 @@ fn no_worker_is_marked_dead_while_disconnected() {
 
 #[test]
 fn every_screen_shows_the_same_throughput() {
-    let shown = rows(&calm(), 120, END as f64).join("\n");
+    // With a backlog, the headline has both rates.
+    let mut app = calm();
+    let mut sample = app.sample().unwrap().clone();
+    sample.counts.ready = pgwake::model::Reading::exact(500, sample.taken_at);
+    send(&mut app, END as f64, pgwake::model::Event::Sample(Box::new(sample)));
+    let shown = rows(&app, 120, END as f64).join("\n");
     let rates = |name: &str| {
         let words: Vec<&str> = shown.split_whitespace().collect();
         words.windows(2).filter(|w| w[1] == name && w[0].ends_with("/s")).map(|w| w[0].to_owned()).collect()
