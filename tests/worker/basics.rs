@@ -210,8 +210,8 @@ async fn another_queues_wakeup_does_not_make_a_message_count_as_fallback() {
         .until("the first drain", |e| matches!(e, WorkerEvent::Drained { queue, .. } if queue == "outbox"))
         .await;
     for n in 1..=20 {
-        bench.run("select pgwake.publish('t', null)").await;
-        bench.run("select pgwake.enqueue('t')").await;
+        // One commit sends both wake-ups, so that no scan for a late one runs into the next message.
+        bench.run("select pgwake.publish('t', null), pgwake.enqueue('t')").await;
         let sent = "select count(*) from pgwake.outbox where status = 'SENT'";
         bench.until(n, "the message is sent", sent).await;
         // The scan for this job could find the next message before its wake-up arrives.
