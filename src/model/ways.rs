@@ -17,6 +17,9 @@ pub struct Ways {
     /// Whether the library inserts a row for each retry.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub retry_adds_row: bool,
+    /// Whether new jobs are counted by the server's statistics, which lag.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub arrivals_lag: bool,
     pub mover: Option<Mover>,
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

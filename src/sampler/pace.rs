@@ -10,6 +10,10 @@ use crate::model::{Pace, Quality, Reading, Sample};
 const MEMORY: TimeDelta = TimeDelta::minutes(30);
 /// The usual pause is known once work has moved in this many samples.
 const MOVES: u64 = 5;
+/// Samples that are this many seconds apart count twice for that.
+const FAR_APART_S: f64 = 4.0;
+/// Seconds by which the lag of the server's statistics varies while a session is busy.
+const LAG_VARIES_S: f64 = 2.0;
 /// Workers that drain a backlog take a job within this many seconds.
 const NO_BACKLOG_S: f64 = 3.0;
 /// Tolerance for two measurements of one job's age, in seconds.
@@ -114,7 +118,7 @@ impl PaceWatch {
         self.pauses.retain(|(_, earlier)| *earlier > pause);
         self.pauses.push_back((now.at, pause));
         self.last_progress = Some(now.at);
-        self.moves += 1;
+        self.moves += if seconds >= FAR_APART_S { 2 } else { 1 };
     }
 
     /// Whether more jobs have arrived than the counts have grown by. An insert that isn't committed yet looks the same,
@@ -128,8 +132,15 @@ impl PaceWatch {
         };
         let earlier = self.unconfirmed;
         self.unconfirmed += arrived + was as i64 - is as i64;
-        let confirmed =
+        let mut confirmed =
             if now.oldest_s.is_none() { self.unconfirmed } else { self.unconfirmed.min(earlier) };
+        if sample.ways.arrivals_lag && now.oldest_s.is_some() && is >= was {
+            // As the lag varies, the newest jobs seem to have come and gone.
+            let in_doubt = (arrived as f64 / seconds).max(1.0) * LAG_VARIES_S;
+            if confirmed as f64 <= in_doubt {
+                confirmed = 0;
+            }
+        }
         // Jobs that come back from done would hide all progress for a long time.
         self.unconfirmed = (self.unconfirmed - confirmed.max(0)).max(-arrived.max(1) * 10);
         let is_on_record =
@@ -217,6 +228,24 @@ mod tests {
             sample.flow.arrived = Reading::estimate(0.0, at);
             sample.vitals.oldest_ready = Reading::exact(Some(oldest_s), at);
             assert_eq!(watch.update(&sample).last_progress, None);
+        }
+    }
+
+    #[test]
+    fn a_counter_that_catches_up_is_no_progress() {
+        let mut watch = PaceWatch::default();
+        for (second, arrived) in (0_u32..).zip([3.0, 3.0, 5.0, 3.0, 3.0]) {
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second.into());
+            let mut sample = Sample::empty("jobs", at);
+            sample.ways.arrivals_lag = true;
+            let counts = &mut sample.counts;
+            for count in [&mut counts.scheduled, &mut counts.running, &mut counts.failed] {
+                *count = Reading::exact(0, at);
+            }
+            counts.ready = Reading::exact(u64::from(60 + 3 * second), at);
+            sample.flow.arrived = Reading::estimate(arrived, at);
+            sample.vitals.oldest_ready = Reading::exact(Some(f64::from(20 + second)), at);
+            assert_eq!(watch.update(&sample).last_progress, None, "second {second}");
         }
     }
 

@@ -102,8 +102,8 @@ fn every_screen_shows_the_same_throughput() {
     // With a backlog, the headline has both rates.
     let mut app = calm();
     let mut sample = app.sample().unwrap().clone();
-    sample.counts.ready = pgwake::model::Reading::exact(500, sample.taken_at);
-    send(&mut app, END as f64, pgwake::model::Event::Sample(Box::new(sample)));
+    sample.counts.ready = Reading::exact(500, sample.taken_at);
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     let shown = rows(&app, 120, END as f64).join("\n");
     let rates = |name: &str| {
         let words: Vec<&str> = shown.split_whitespace().collect();

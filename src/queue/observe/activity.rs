@@ -31,6 +31,7 @@ impl Queue {
             is_foreign,
             always_wakes: library.always_wakes,
             retry_adds_row: library.retry_adds_row,
+            arrivals_lag: self.arrivals_lag(),
             rescue: library.rescue.clone().map(|mut rescue| {
                 rescue.name = rescue.name.as_deref().map(clean);
                 rescue.setting = rescue.setting.as_deref().map(clean);
