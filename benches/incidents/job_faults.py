@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from libraries import GRAPHILE, LIBRARIES, PG_BOSS, PGQUEUER, PGWAKE, WITH_KEYS, Library
+from libraries import GRAPHILE, IN_DEPTH, LIBRARIES, PG_BOSS, PGQUEUER, PGWAKE, WITH_KEYS, Library
 from processes import Process
 from scenario import Truth, fault
 from stage import Stage
@@ -23,7 +23,14 @@ SYNC_WORKER = Worker(kinds=("mail", "invoice", "sync"))
 
 
 @fault(
-    Truth(FAILURES, ("job-repeats", *JOBS_WAIT), 5, "none failed before, and now fifteen in a row"), LIBRARIES
+    Truth(
+        FAILURES,
+        ("job-repeats", *JOBS_WAIT),
+        5,
+        "none failed before, and now fifteen in a row",
+        needs_failures=True,
+    ),
+    LIBRARIES,
 )
 def all_jobs_fail(stage: Stage) -> None:
     """Every new job fails. The library retries it, or doesn't."""
@@ -32,7 +39,10 @@ def all_jobs_fail(stage: Stage) -> None:
     stage.traffic = [replace(job, fail=1) for job in USUAL_JOBS]
 
 
-@fault(Truth(FAILURES, ("job-repeats",), 10, "no job of this type failed before, and now ten in a row"))
+@fault(
+    Truth(FAILURES, ("job-repeats",), 10, "no job of this type failed before, and now ten in a row"),
+    [library for library in LIBRARIES if library in IN_DEPTH or library.name in ("laravel", "que")],
+)
 def one_type_fails(stage: Stage) -> None:
     """Every invoice fails, and is retried. Mails get done."""
     stage.warm_up()

@@ -24,6 +24,8 @@ class Library:
     has_queues: bool = True
     #: Whether finished jobs leave their run time in the database.
     keeps_past: bool = True
+    #: Whether a job that failed leaves other rows than one that succeeded.
+    records_failures: bool = True
     #: Whether a worker holds its job by a row lock alone.
     locks_rows: bool = False
     #: Whether a worker claims no job until all jobs of its last claim have ended.

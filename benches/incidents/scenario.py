@@ -26,6 +26,8 @@ class Truth:
     why: str
     #: Whether only a comparison with earlier jobs tells it. A late look then needs them in the database.
     needs_past: bool = False
+    #: Whether only the results of attempts tell it.
+    needs_failures: bool = False
 
 
 def is_among(name: str, patterns: Sequence[str]) -> bool:
@@ -57,6 +59,8 @@ class Scenario:
 
     def leaves_trace_for(self, view: View) -> bool:
         assert self.truth
+        if self.truth.needs_failures and not self.library.records_failures:
+            return False
         has_watched = view in (View.WATCHER, View.METRICS)
         return has_watched or self.library.keeps_past or not self.truth.needs_past
 

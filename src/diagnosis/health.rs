@@ -1,8 +1,9 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
 use super::facts::Facts;
+use super::findings::failing::one_type_may_fail;
 use super::findings::job_runs_long;
-use crate::model::{Attempts, Reading, SeenEnds, Tally, Trouble};
+use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
 
 /// Jobs that have been ready for longer than this many seconds count as waiting.
@@ -11,6 +12,8 @@ pub(super) const WAITS: f64 = 3.0;
 const FAILURES_SHOW_S: f64 = 10.0;
 /// Seconds of watching that show whether anything moves at all.
 const MOVES_SHOW_S: f64 = 1.0;
+/// Where a job that failed keeps its lease, this many running jobs need evidence that others succeed.
+const MANY_HELD: u64 = 10;
 
 /// The answer to one question. A "no" is a finding.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,6 +130,13 @@ fn succeeds(facts: Facts<'_>) -> Answer {
     let sample = facts.sample;
     let attempts = sample.activity.attempts.current();
     let seen = sample.activity.seen_ends;
+    let is_reported = !facts.reports_no_workers() && sample.flow.failed.is_current();
+    if let Some(why) = sample.activity.why_attempts_missed()
+        && !is_reported
+        && !is_empty(sample)
+    {
+        return Answer::NotGot { what: "attempts", why: why.to_string() };
+    }
     if seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
         return Answer::TooEarly("too early to tell whether jobs succeed");
     }
@@ -142,6 +152,7 @@ fn succeeds(facts: Facts<'_>) -> Answer {
     if failed > 0 {
         return Answer::Yes(format!("{} failed lately, can't see successes", count(failed)));
     }
+    let any_ends = facts.trend.now.done.is_some_and(|done| done > 0.0);
     let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();
     match sample.flow.failed.current() {
         Some(rate) if *rate > 0.0 => Answer::Yes("some attempts fail".to_owned()),
@@ -151,14 +162,42 @@ fn succeeds(facts: Facts<'_>) -> Answer {
         {
             Answer::without(&sample.activity.attempts, "attempts", "whether jobs succeed")
         }
-        _ if facts.trend.now.done.is_some_and(|done| done > 0.0) => Answer::Yes("none fails".to_owned()),
+        _ if !is_reported && may_hide_failures(sample) && (any_ends || !is_empty(sample)) => {
+            Answer::NotRecorded("whether jobs succeed")
+        }
+        _ if any_ends => Answer::Yes("none fails".to_owned()),
         _ => Answer::Idle,
     }
+}
+
+/// Whether no job arrives, and the table has none that may have failed.
+fn is_empty(sample: &Sample) -> bool {
+    let counts = &sample.counts;
+    [&counts.ready, &counts.scheduled, &counts.running, &counts.failed]
+        .iter()
+        .all(|count| count.exact_value() == Some(&0))
+        && sample.flow.arrived.current().is_none_or(|rate| *rate <= 0.0)
+}
+
+/// Whether attempts can fail without a trace in what was read.
+fn may_hide_failures(sample: &Sample) -> bool {
+    let reading = &sample.activity.attempts;
+    let Some(attempts) = reading.current() else {
+        return sample.ways.lacks_attempts || !reading.is_unread();
+    };
+    attempts.gap.is_some() || sample.ways.retry_adds_row && !sample.counts.failed.is_current()
 }
 
 /// Whether there are failures, and only watching can show how many successes they stand against.
 fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
     let Tally { succeeded, failed } = seen.last_minute;
+    if seen.watched_s < FAILURES_SHOW_S && attempts.is_some_and(one_type_may_fail) {
+        return true;
+    }
+    let are_many_held = facts.sample.counts.running.current().is_some_and(|jobs| *jobs >= MANY_HELD);
+    if facts.sample.ways.on_failure() == OnFailure::Waits && are_many_held && succeeded <= 1 {
+        return true;
+    }
     let is_on_record = attempts
         .is_some_and(|attempts| attempts.has_successes && attempts.all.just_now != Tally::default());
     if is_on_record || seen.watched_s >= FAILURES_SHOW_S || succeeded > failed.max(1) {

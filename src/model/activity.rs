@@ -5,7 +5,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{OtherStates, Reading};
+use super::{OtherStates, Reading, Trouble};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -38,6 +38,25 @@ pub struct Activity {
     /// Only in somebody else's table, and only while its counts are exact.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen_ends: Option<SeenEnds>,
+    /// Passed between the steps of the sampler. A finished sample has none.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub turnover: Option<Turnover>,
+}
+
+/// The jobs that came and went between two samples.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Turnover {
+    pub(crate) seconds: f64,
+    /// New rows, which may be retries.
+    pub(crate) inserted: i64,
+    /// New rows, less the growth of the jobs that were counted.
+    pub(crate) gone: i64,
+    /// The growth of the failed jobs. `None` if there are too many to count, so that new ones seem to be gone.
+    pub(crate) failed: Option<i64>,
+    /// Whether it's confirmed that a job has left.
+    pub(crate) has_any_left: bool,
 }
 
 /// How attempts ended while pgwake watched, by the changes from one sample to the next. Successes are an upper bound,
@@ -50,6 +69,12 @@ pub struct SeenEnds {
     /// Jobs that arrived in the last minute.
     pub arrived: u64,
     pub failing: Option<FailingSpell>,
+    /// The time in which a quarter of all jobs failed for good, while only one of several types had failures.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub one_type_failing: Option<FailingSpell>,
+    /// The time in which running jobs piled up and none ended, where a job that failed keeps its lease.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unfinished: Option<FailingSpell>,
 }
 
 /// The time until now in which most attempts failed.
@@ -60,6 +85,13 @@ pub struct FailingSpell {
 }
 
 impl Activity {
+    /// Why the attempts are missing, if the server was asked and another try may succeed.
+    pub(crate) fn why_attempts_missed(&self) -> Option<&Trouble> {
+        self.attempts
+            .trouble()
+            .filter(|why| !why.is_unasked() && !matches!(why, Trouble::NotYet | Trouble::NoPrivilege))
+    }
+
     pub(crate) fn is_unread(&self) -> bool {
         *self == Self::default()
     }
@@ -148,6 +180,12 @@ impl Attempts {
             failed: failed as f64 / span,
             is_whole: self.is_whole,
         })
+    }
+
+    /// The type with at least nine in ten of the last minute's failures.
+    pub(crate) fn only_failing_type(&self) -> Option<&TypeOutcomes> {
+        let failed = self.all.last_minute.failed.max(1);
+        self.types.iter().find(|of| of.outcomes.last_minute.failed * 10 >= failed * 9)
     }
 
     pub(crate) fn of_type(&self, job_type: &str) -> Option<&TypeOutcomes> {

@@ -20,6 +20,9 @@ pub struct Ways {
     /// Whether new jobs are counted by the server's statistics, which lag.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub arrivals_lag: bool,
+    /// Whether the library records no attempts, so that a job that failed may look like one that succeeded.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_attempts: bool,
     pub mover: Option<Mover>,
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
-use super::account::Account;
+use super::account::{Ends, correct_rates};
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::PaceWatch;
 use super::runs::RunWatch;
@@ -44,7 +44,7 @@ struct Watch {
     /// The counts at the last read and its time, unless jobs have come or waited since.
     still: Option<(StillCounts, Instant)>,
     pace: PaceWatch,
-    account: Account,
+    ends: Ends,
     runs: RunWatch,
 }
 
@@ -139,10 +139,11 @@ impl Watch {
             Box::pin(queue.why_elsewhere(context.session))
         );
         sample.library_workers = optional(workers, at);
-        sample.activity = self.last.clone();
+        sample.activity = Activity { turnover: sample.activity.turnover, ..self.last.clone() };
         sample.activity.pace = Some(self.pace.update(sample));
         self.runs.update(sample);
-        self.account.update(sample);
+        self.ends.update(sample);
+        correct_rates(sample, &self.ends);
         doubt_counts(sample, queue.doubtful_states());
         count_blocked(sample);
         match elsewhere.map_err(|e| e.trouble()) {
@@ -208,6 +209,7 @@ impl Watch {
             },
             pace: None,
             seen_ends: None,
+            turnover: None,
         }
     }
 

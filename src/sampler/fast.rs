@@ -8,15 +8,15 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::account::{Balance, JobCounts};
 use super::ask_queue::{EmptyStates, JobAnswers, OtherAnswers, QueueAnswers, QueueQuestions, ask_queue};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
 use super::job_figures::JobFigures;
-use super::lagging_counter::LaggingCounter;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::long_lists::{KnownLists, Lists, LongLists};
 use super::low_mark::{Found, LowMark};
-use super::rates::{DONE_WINDOW, JobCounts, WorkerHistory, calculate_flow};
+use super::rates::WorkerHistory;
 use super::reading::{only_if, reading};
 use super::runs::mark_overtaken;
 use super::server_figures::{self, Clock};
@@ -26,8 +26,8 @@ use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
 use crate::model::{
-    Cost, Counts, Evidence, LockedRows, Quality, Reading, Sample, Trouble, VacuumBlocker,
-    VacuumBlockerKind, Vitals, WorkerRow,
+    Cost, Counts, Evidence, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
+    WorkerRow,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{HistoryPoint, HistoryWatch, Queue};
@@ -36,9 +36,7 @@ use crate::queue::{HistoryPoint, HistoryWatch, Queue};
 pub(super) struct History {
     workers: WorkerHistory,
     missing: MissingWorkers,
-    /// Job counts within `DONE_WINDOW`, oldest first.
-    counts: Vec<JobCounts>,
-    inserts: LaggingCounter,
+    balance: Balance,
     pub(super) last: Option<Sample>,
     low_mark: LowMark,
     long_lists: LongLists,
@@ -189,7 +187,7 @@ pub(super) async fn run_pass(
         }
         let is_rewound = change.queues.contains(&i);
         if is_rewound {
-            history.counts.clear();
+            history.balance.clear();
             history.low_mark = LowMark::default();
             history.survey = Survey::default();
         }
@@ -216,7 +214,7 @@ pub(super) async fn run_pass(
         }
         if is_rewound {
             // This pass may have counted the jobs just before the change.
-            history.counts.clear();
+            history.balance.clear();
         }
         sample.pass = number;
         sample.cost = cost;
@@ -364,17 +362,12 @@ fn move_mark(
 }
 
 fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock: Clock) -> JobCounts {
-    let exact = |r: &Reading<u64>| {
-        r.current().filter(|_| r.quality() == Quality::Exact).and_then(|n| i64::try_from(*n).ok())
-    };
-    let left = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
-    let left = left.into_iter().chain(counts.optional().map(|(_, count)| count));
     let arrived = match arrived {
         // Arrivals come from the id's sequence, which a standby sees only in steps of 32.
         Ok(_) if clock.in_recovery => Err(standby::only_primary_knows()),
         other => other.map_err(|e| e.trouble()),
     };
-    JobCounts { at: clock.now, arrived, left: left.map(exact).sum() }
+    JobCounts::new(clock.now, arrived, counts)
 }
 
 fn build_sample(
@@ -397,17 +390,12 @@ fn build_sample(
     let workers = reading(answers.workers.map(|rows| complete_workers(history, rows, backends)), now);
     let rows: &[WorkerRow] = workers.current().map_or(&[], Vec::as_slice);
     let reported = history.workers.update(rows, now);
-    let mut job_counts = build_job_counts(answers.arrived, &counts, clock);
-    if queue.arrivals_lag() {
-        history.inserts.correct(&mut job_counts);
-    }
-    let mut flow = calculate_flow(&history.counts, &job_counts, &reported);
-    history.inserts.doubt(&mut flow, now);
+    let job_counts = build_job_counts(answers.arrived, &counts, clock);
+    let entry = history.balance.add(job_counts, queue.arrivals_lag(), &reported);
+    let mut flow = entry.flow;
     if let Some(done) = figures.done.filter(|_| !flow.done.is_current()) {
         flow.done = done;
     }
-    history.counts.retain(|earlier| now - earlier.at < DONE_WINDOW);
-    history.counts.push(job_counts);
     let leases = figures.leases.map(|list| list.leases().to_vec());
     let holders = figures.leases.map(|list| group_by_holder(list, rows, backends.unwrap_or(&[]), now));
     let mut sample = Sample {
@@ -431,6 +419,7 @@ fn build_sample(
         survey: figures.survey,
         ..Sample::default()
     };
+    sample.activity.turnover = entry.turnover;
     // The first pass asks before it knows whether any job waits.
     if !sample.evidence.locked_rows.is_current()
         && sample.counts.ready.is_current()

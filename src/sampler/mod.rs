@@ -11,7 +11,6 @@ mod fast;
 mod fleet;
 mod job_figures;
 mod known;
-mod lagging_counter;
 mod leases;
 mod locks;
 mod long_lists;

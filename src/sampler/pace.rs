@@ -12,8 +12,6 @@ const MEMORY: TimeDelta = TimeDelta::minutes(30);
 const MOVES: u64 = 5;
 /// Samples that are this many seconds apart count twice for that.
 const FAR_APART_S: f64 = 4.0;
-/// Seconds by which the lag of the server's statistics varies while a session is busy.
-const LAG_VARIES_S: f64 = 2.0;
 /// Workers that drain a backlog take a job within this many seconds.
 const NO_BACKLOG_S: f64 = 3.0;
 /// Tolerance for two measurements of one job's age, in seconds.
@@ -26,8 +24,7 @@ struct Moment {
     /// Whether an older job may exist, so that a change of the age needn't mean that a job was claimed.
     is_age_bound: bool,
     ready: Option<u64>,
-    /// Jobs in all states but done, if all counts are exact.
-    left: Option<u64>,
+    has_exact_counts: bool,
     /// Id and token of each lease.
     leases: HashSet<(String, String)>,
     has_all_leases: bool,
@@ -50,7 +47,9 @@ impl Moment {
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
             ready: exact(&c.ready),
             is_age_bound: sample.vitals.oldest_ready.is_bound() && sample.survey.is_some(),
-            left: counts.chain(c.optional().map(|(_, count)| count)).map(exact).sum(),
+            has_exact_counts: counts
+                .chain(c.optional().map(|(_, count)| count))
+                .all(|count| exact(count).is_some()),
             leases: leases.collect(),
             has_all_leases: sample.has_all_leases() && !sample.leases.is_bound(),
         }
@@ -63,8 +62,6 @@ pub(super) struct PaceWatch {
     since: DateTime<Utc>,
     last_progress: Option<DateTime<Utc>>,
     moves: u64,
-    /// Arrivals that the counts don't show, and that haven't counted as progress yet.
-    unconfirmed: i64,
     /// Pauses that no later one has exceeded, so the first is the longest.
     pauses: VecDeque<(DateTime<Utc>, f64)>,
 }
@@ -97,13 +94,16 @@ impl PaceWatch {
         let head_moved = !now.is_age_bound
             && before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + least_growth));
         let survey = sample.survey.as_ref();
-        let any_ended = self.has_any_left(before, now, sample)
+        let is_on_record =
+            sample.activity.attempts.current().is_some_and(|all| all.has_successes && all.is_whole);
+        let any_ended = !is_on_record
+            && sample.activity.turnover.is_some_and(|turnover| turnover.has_any_left)
             || survey.is_some_and(|survey| survey.last_finish == Some(now.at));
         // Leases enter and leave a partial list while their jobs run.
         let is_whole = before.has_all_leases && now.has_all_leases;
         let any_started = is_whole && !now.leases.is_subset(&before.leases);
         if !(head_moved || any_ended || any_started) {
-            if now.left.is_none() && survey.is_some_and(|survey| survey.last_change == Some(now.at)) {
+            if !now.has_exact_counts && survey.is_some_and(|survey| survey.last_change == Some(now.at)) {
                 // Rows change on pages that weren't read, so jobs may be getting done.
                 self.since = now.at;
             }
@@ -119,33 +119,6 @@ impl PaceWatch {
         self.pauses.push_back((now.at, pause));
         self.last_progress = Some(now.at);
         self.moves += if seconds >= FAR_APART_S { 2 } else { 1 };
-    }
-
-    /// Whether more jobs have arrived than the counts have grown by. An insert that isn't committed yet looks the same,
-    /// so while jobs wait, the next sample has to confirm it.
-    fn has_any_left(&mut self, before: &Moment, now: &Moment, sample: &Sample) -> bool {
-        let seconds = (now.at - before.at).as_seconds_f64();
-        let arrived = sample.flow.arrived.current().map(|rate| (rate * seconds).round() as i64);
-        let Some((arrived, (was, is))) = arrived.zip(before.left.zip(now.left)) else {
-            self.unconfirmed = 0;
-            return false;
-        };
-        let earlier = self.unconfirmed;
-        self.unconfirmed += arrived + was as i64 - is as i64;
-        let mut confirmed =
-            if now.oldest_s.is_none() { self.unconfirmed } else { self.unconfirmed.min(earlier) };
-        if sample.ways.arrivals_lag && now.oldest_s.is_some() && is >= was {
-            // As the lag varies, the newest jobs seem to have come and gone.
-            let in_doubt = (arrived as f64 / seconds).max(1.0) * LAG_VARIES_S;
-            if confirmed as f64 <= in_doubt {
-                confirmed = 0;
-            }
-        }
-        // Jobs that come back from done would hide all progress for a long time.
-        self.unconfirmed = (self.unconfirmed - confirmed.max(0)).max(-arrived.max(1) * 10);
-        let is_on_record =
-            sample.activity.attempts.current().is_some_and(|all| all.has_successes && all.is_whole);
-        confirmed > 0 && !is_on_record
     }
 
     /// Adds what the table itself says.
@@ -179,6 +152,7 @@ impl PaceWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::Turnover;
 
     /// Follows a queue in which a job arrives each second, and a worker empties it every `poll` seconds until `stops`.
     fn follow(poll: i64, stops: i64, seconds: i64) -> Pace {
@@ -192,6 +166,7 @@ mod tests {
                 .into_iter()
                 .for_each(|n| *n = Reading::exact(0, at));
             c.ready = Reading::exact(waiting, at);
+            sample.activity.turnover = Some(Turnover { has_any_left: waiting == 0, ..Turnover::default() });
             sample.flow.arrived = Reading::estimate(1.0, at);
             sample.vitals.oldest_ready = Reading::exact((waiting > 0).then_some(waiting as f64), at);
             pace = watch.update(&sample);
@@ -228,24 +203,6 @@ mod tests {
             sample.flow.arrived = Reading::estimate(0.0, at);
             sample.vitals.oldest_ready = Reading::exact(Some(oldest_s), at);
             assert_eq!(watch.update(&sample).last_progress, None);
-        }
-    }
-
-    #[test]
-    fn a_counter_that_catches_up_is_no_progress() {
-        let mut watch = PaceWatch::default();
-        for (second, arrived) in (0_u32..).zip([3.0, 3.0, 5.0, 3.0, 3.0]) {
-            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second.into());
-            let mut sample = Sample::empty("jobs", at);
-            sample.ways.arrivals_lag = true;
-            let counts = &mut sample.counts;
-            for count in [&mut counts.scheduled, &mut counts.running, &mut counts.failed] {
-                *count = Reading::exact(0, at);
-            }
-            counts.ready = Reading::exact(u64::from(60 + 3 * second), at);
-            sample.flow.arrived = Reading::estimate(arrived, at);
-            sample.vitals.oldest_ready = Reading::exact(Some(f64::from(20 + second)), at);
-            assert_eq!(watch.update(&sample).last_progress, None, "second {second}");
         }
     }
 

@@ -1,78 +1,13 @@
-//! Calculates jobs per second from the difference between two passes.
-//!
-//! New jobs are counted by the id sequence. Finished jobs = new jobs + the drop in remaining jobs, which needs exact
-//! counts. The workers' counters give a second figure. Rates are estimates, because a rolled-back insert also uses an id.
+//! Calculates jobs per second from the counters that pgwake's workers report.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Counters, Flow, Reading, Trouble, WorkerRow};
+use crate::model::{Counters, WorkerRow};
 
 /// The workers' counters are summed over this period.
 const WINDOW: TimeDelta = TimeDelta::seconds(60);
-
-/// The rate of finished jobs is averaged over this period, because the counts aren't all read at the same instant.
-pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
-
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct JobCounts {
-    pub at: DateTime<Utc>,
-    pub arrived: Result<Option<i64>, Trouble>,
-    /// Sum of the jobs in all states but done, if all counts are exact.
-    pub left: Option<i64>,
-}
-
-/// Calculates new, finished and failed jobs per second. `earlier` has the counts within [`DONE_WINDOW`], oldest first.
-pub(super) fn calculate_flow(earlier: &[JobCounts], now: &JobCounts, reported: &WorkerRates) -> Flow {
-    let last = earlier.last();
-    let first = || Trouble::NotApplicable("needs a second sample".to_owned());
-    let arrived_since = |then: Option<&JobCounts>| match (&now.arrived, then.map(|then| &then.arrived)) {
-        (Err(t), _) => Err(t.clone()),
-        (Ok(_), None | Some(Err(_))) => Err(first()),
-        (Ok(now), Some(Ok(then))) => Ok(now.unwrap_or(0) - then.unwrap_or(0)),
-    };
-    let arrived = arrived_since(last);
-    let seconds = last.map(|l| (now.at - l.at).as_seconds_f64()).filter(|s| *s > 0.0);
-    let per_second = |n: i64| match seconds {
-        Some(s) if n >= 0 => Reading::estimate(n as f64 / s, now.at),
-        Some(_) => Reading::unknown(Trouble::NotApplicable("counter reset".to_owned())),
-        None => Reading::unknown(first()),
-    };
-    let balance = earlier.iter().find(|then| then.left.is_some()).and_then(|then| {
-        let came = arrived_since(Some(then)).ok().filter(|came| *came >= 0)?;
-        let seconds = Some((now.at - then.at).as_seconds_f64()).filter(|s| *s > 0.0)?;
-        let finished = came + then.left? - now.left?;
-        // An uncommitted insert has used its ids but isn't counted yet, so it looks like finished jobs. In a growing
-        // queue where nothing had finished, the next pass has to confirm them.
-        let was_stalled = last
-            .filter(|last| last.at > then.at)
-            .and_then(|last| Some(came - arrived.as_ref().ok()? <= last.left? - then.left?));
-        let is_unconfirmed = was_stalled == Some(true) && now.left > then.left;
-        Some(if is_unconfirmed { 0.0 } else { finished.max(0) as f64 / seconds })
-    });
-    // Use the lower rate: a rolled-back insert looks like a finished job, and worker reports lag by a few seconds.
-    let done = match (balance, reported.done) {
-        (Some(counted), Some(reported)) => Reading::estimate(counted.min(reported), now.at),
-        (Some(rate), None) | (None, Some(rate)) => Reading::estimate(rate, now.at),
-        _ if last.is_none() => Reading::unknown(first()),
-        // Reading the jobs needs no right on their sequence.
-        _ if arrived == Err(Trouble::NoPrivilege) => {
-            Reading::unknown(Trouble::NotApplicable("no privilege to read the id sequence".to_owned()))
-        }
-        _ => Reading::unknown(arrived.as_ref().err().cloned().unwrap_or_else(|| {
-            Trouble::NotApplicable("not all counts are exact, and no worker is reporting".to_owned())
-        })),
-    };
-    Flow {
-        arrived: arrived.map_or_else(Reading::unknown, per_second),
-        done,
-        failed: match reported.failed {
-            Some(rate) => Reading::estimate(rate, now.at),
-            None => Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned())),
-        },
-    }
-}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct WorkerRates {
@@ -149,10 +84,6 @@ mod tests {
         DateTime::from_timestamp(1_000_000 + second, 0).unwrap()
     }
 
-    fn counts(second: i64, arrived: i64, left: Option<i64>) -> JobCounts {
-        JobCounts { at: at(second), arrived: Ok(Some(arrived)), left }
-    }
-
     fn worker(name: &str, started: i64, seen: i64, done: i64) -> WorkerRow {
         WorkerRow {
             name: name.into(),
@@ -161,44 +92,6 @@ mod tests {
             counters: Counters { jobs_done: done, claims_got: done, ..Counters::default() },
             ..WorkerRow::default()
         }
-    }
-
-    #[test]
-    fn done_is_arrivals_plus_the_drop_in_backlog() {
-        let f =
-            calculate_flow(&[counts(0, 100, Some(50))], &counts(2, 140, Some(30)), &WorkerRates::default());
-        assert_eq!(f.arrived.current(), Some(&20.0));
-        assert_eq!(f.done.current(), Some(&30.0));
-    }
-
-    #[test]
-    fn rolled_back_inserts_are_not_done_if_workers_report() {
-        let idle = WorkerRates { done: Some(0.0), ..WorkerRates::default() };
-        let f = calculate_flow(&[counts(0, 100, Some(0))], &counts(2, 300, Some(0)), &idle);
-        assert_eq!(f.done.current(), Some(&0.0));
-    }
-
-    #[test]
-    fn the_first_pass_has_no_rate_and_does_not_say_zero() {
-        let f = calculate_flow(&[], &counts(0, 100, Some(50)), &WorkerRates::default());
-        assert_eq!((f.arrived.value(), f.done.value()), (None, None));
-        assert!(f.arrived.trouble().unwrap().to_string().contains("second sample"));
-    }
-
-    #[test]
-    fn a_sequence_that_went_backwards_gives_no_rate() {
-        let f = calculate_flow(&[counts(0, 100, Some(5))], &counts(1, 3, Some(5)), &WorkerRates::default());
-        assert_eq!(f.arrived.value(), None);
-        assert_eq!(f.done.value(), None);
-    }
-
-    #[test]
-    fn without_exact_counts_the_workers_counters_are_used() {
-        let reported = WorkerRates { done: Some(7.0), ..WorkerRates::default() };
-        let f = calculate_flow(&[counts(0, 1, None)], &counts(1, 1, None), &reported);
-        assert_eq!(f.done.current(), Some(&7.0));
-        let f = calculate_flow(&[counts(0, 1, None)], &counts(1, 1, None), &WorkerRates::default());
-        assert_eq!(f.done.value(), None);
     }
 
     #[test]

@@ -132,6 +132,13 @@ async fn awa_is_unknown_once_its_jobs_are_in_the_queue_storage() {
     sql(&scene.client, "update awa.storage_transition_state set current_engine = 'queue_storage'").await;
     let ran = scene.run(&["check", "--timeout", "60s"]);
     assert!(ran.code == 3 && ran.out.contains("queue storage"), "{ran:?}");
+
+    let reader = "create role awa_reader login; grant usage on schema awa to awa_reader;
+         grant select on awa.jobs_hot, awa.scheduled_jobs to awa_reader";
+    sql(&scene.client, reader).await;
+    let conninfo = format!("{} user=awa_reader", scene.db.conninfo());
+    let ran = program::run(&["check", "--timeout", "60s", "-d", &conninfo], &[], "");
+    assert!(ran.code == 3 && ran.out.contains("storage_transition_state"), "{ran:?}");
 }
 
 #[tokio::test]

@@ -111,3 +111,27 @@ fn one_long_job_doesnt_prove_that_nothing_finished_before_pgwake_came() {
     });
     assert!(found.check.starts_with("PGWAKE OK"), "{}", found.check);
 }
+
+#[test]
+fn attempts_that_timed_out_are_unknown_although_no_job_has_failed_for_good() {
+    let found = said(|s| {
+        s.counts.failed = Reading::exact(0, s.taken_at);
+        s.counts.scheduled = Reading::exact(90, s.taken_at);
+        s.activity.seen_ends = Some(SeenEnds { watched_s: 90.0, ..SeenEnds::default() });
+        s.activity.attempts = Reading::unknown(Trouble::TimedOut);
+    });
+    assert!(found.check.starts_with("PGWAKE UNKNOWN") && found.is_unknown_in_metrics, "{}", found.check);
+}
+
+#[test]
+fn failures_that_cant_be_seen_are_not_called_none() {
+    for attempts in [Reading::default(), Reading::unknown(Trouble::Skipped("no index".to_owned()))] {
+        let found = said(|s| {
+            s.counts.failed = Reading::exact(0, s.taken_at);
+            s.counts.scheduled = Reading::exact(90, s.taken_at);
+            s.ways.lacks_attempts = attempts == Reading::default();
+            s.activity.attempts = attempts.clone();
+        });
+        assert!(found.headline.detail.contains("can't see whether jobs succeed"), "{:?}", found.headline);
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::series::TREND_SPAN;
-use crate::model::{Attempts, FailingSpell, Outcomes};
+use crate::model::{Attempts, FailingSpell, Outcomes, SeenEnds};
 use crate::text::{age, count, counted, rate};
 
 finding! {
@@ -31,33 +31,36 @@ const SHARE_FROM: u64 = 10;
 const OVER_AFTER_S: f64 = 15.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let reading = &facts.sample.activity.attempts;
-    let found = reading.current().and_then(|attempts| by_table(facts, attempts));
+    let sample = facts.sample;
+    let reading = &sample.activity.attempts;
     let is_on_record = reading.current().is_some_and(|attempts| attempts.has_successes);
-    let found = match found {
-None if facts.reports_no_workers() => by_account(facts),
-None if !is_on_record => by_reports(facts),
-found => found,
-};
-match found {
-        Some(judged) => judged,
-        None if reading.is_current() || facts.sample.flow.failed.is_current() => Judged::good("no"),
-None if facts.sample.activity.seen_ends.is_some() => Judged::good("no"),
-        None => Judged::without(reading, "the table doesn't say how attempts ended"),
+    let found = match reading.current().and_then(|attempts| by_table(facts, attempts)) {
+        None if facts.reports_no_workers() => by_account(facts).map(Watched::judged),
+        None if !is_on_record => by_reports(facts),
+        found => found,
+    };
+    if let Some(judged) = found {
+        return judged;
     }
+    let is_missed = facts.reports_no_workers() && sample.activity.why_attempts_missed().is_some();
+    let is_watched = sample.flow.failed.is_current() || sample.activity.seen_ends.is_some();
+    if reading.is_current() || is_watched && !is_missed {
+        return Judged::good("no");
+    }
+    Judged::without(reading, "the table doesn't say how attempts ended")
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
     let attempts = clues.facts.sample.activity.attempts.current();
     let job_type = attempts.and_then(blamed_type).map(|(name, _)| name).filter(|name| !name.is_empty());
     if attempts.is_none_or(|attempts| by_table(clues.facts, attempts).is_none())
-&& let Some(seen) = clues.facts.sample.activity.seen_ends
-&& let Some(spell) = seen.failing
-{
-let or_earlier = spell.seconds + LASTS_S >= seen.watched_s;
-return Some(Since { or_earlier, ..clues.ago(spell.seconds)? });
-}
-began_in_past(clues, job_type).or_else(|| streak_start(clues.facts, job_type))
+        && let Some(seen) = clues.facts.sample.activity.seen_ends
+        && let Some(watched) = by_account(clues.facts)
+    {
+        let or_earlier = watched.seconds + LASTS_S >= seen.watched_s;
+        return Some(Since { or_earlier, ..clues.ago(watched.seconds)? });
+    }
+    began_in_past(clues, job_type).or_else(|| streak_start(clues.facts, job_type))
 }
 
 fn began_in_past(clues: Clues<'_>, job_type: Option<&str>) -> Option<Since> {
@@ -116,8 +119,14 @@ fn by_table(facts: Facts<'_>, attempts: &Attempts) -> Option<Judged> {
 
 /// The finding for one type.
 pub(in crate::diagnosis) fn of_type(facts: Facts<'_>, job_type: &str) -> Option<String> {
-    let attempts = facts.sample.activity.attempts.current()?;
-    sentence(attempts, Some(job_type), &attempts.of_type(job_type)?.outcomes)
+    if let Some(attempts) = facts.sample.activity.attempts.current()
+        && let Some(of) = attempts.of_type(job_type)
+        && let Some(text) = sentence(attempts, Some(job_type), &of.outcomes)
+    {
+        return Some(text);
+    }
+    let watched = by_account(facts)?;
+    watched.job_type.is_none_or(|blamed| blamed == job_type).then_some(watched.text)
 }
 
 enum Failures {
@@ -169,27 +178,85 @@ fn sentence(attempts: &Attempts, job_type: Option<&str>, of: &Outcomes) -> Optio
     })
 }
 
+/// Failures that only the account of the flow shows.
+struct Watched {
+    text: String,
+    seconds: f64,
+    job_type: Option<String>,
+    error: Option<String>,
+}
+
+impl Watched {
+    fn new(mut text: String, seconds: f64, outcomes: Option<&Outcomes>) -> Self {
+        let error = outcomes.and_then(|outcomes| outcomes.error.clone());
+        if let Some(error) = &error {
+            text += &format!(": {error}");
+        }
+        Self { text, seconds, job_type: None, error }
+    }
+
+    fn judged(self) -> Judged {
+        let Self { text, job_type, error, .. } = self;
+        let judged = Judged::bad(job_type.as_deref().unwrap_or("all types"));
+        let of_type = job_type.clone().map(Culprit::Type);
+        judged.blaming(of_type.into_iter().chain([Culprit::Failures { job_type, error }])).because(text)
+    }
+}
+
 /// Goes by what changed between the samples, where the table lacks the successes or the times of the failures.
-fn by_account(facts: Facts<'_>) -> Option<Judged> {
-    let activity = &facts.sample.activity;
-    let FailingSpell { seconds, ends } = activity.seen_ends?.failing?;
-    let attempts = activity.attempts.current();
-    if attempts.is_some_and(|attempts| attempts.has_successes && attempts.all.last_minute.failed > 0) {
+fn by_account(facts: Facts<'_>) -> Option<Watched> {
+    let seen = facts.sample.activity.seen_ends?;
+    let attempts = facts.sample.activity.attempts.current();
+    watched_queue(seen, attempts).or_else(|| watched_type(seen, attempts?)).or_else(|| watched_pile(seen))
+}
+
+fn watched_queue(seen: SeenEnds, attempts: Option<&Attempts>) -> Option<Watched> {
+    let FailingSpell { seconds, ends } = seen.failing?;
+    if attempts.is_some_and(|attempts| attempts.all.last_success_s.is_some() && attempts.has_successes && attempts.all.last_minute.failed > 0) {
         return None;
     }
     let failed = count(ends.failed);
-    let mut text = if ends.succeeded == 0 && ends.failed >= JOBS {
+    let text = if ends.succeeded == 0 && ends.failed >= JOBS {
         format!("every job fails, {failed} in the last {}", age(seconds))
     } else if ends.failed >= SHARE_FROM {
-        format!("most jobs fail, {failed} of about {} attempts in the last {}", count(ends.failed + ends.succeeded), age(seconds))
+        let all = count(ends.failed + ends.succeeded);
+        format!("most jobs fail, {failed} of about {all} attempts in the last {}", age(seconds))
     } else {
         return None;
     };
-    let error = attempts.and_then(|attempts| attempts.all.error.clone());
-    if let Some(error) = &error {
-        text += &format!(": {error}");
+    Some(Watched::new(text, seconds, attempts.map(|attempts| &attempts.all)))
+}
+
+fn watched_type(seen: SeenEnds, attempts: &Attempts) -> Option<Watched> {
+    let FailingSpell { seconds, ends } = seen.one_type_failing?;
+    let of = attempts.only_failing_type()?;
+    // A short look can't see enough failures, but the log has those before it.
+    let is_logged = seen.watched_s <= Attempts::RATE_SPAN_S && one_type_may_fail(attempts);
+    if ends.failed < if is_logged { JOBS } else { SHARE_FROM } {
+        return None;
     }
-    Some(Judged::bad("all types").blaming([Culprit::Failures { job_type: None, error }]).because(text))
+    let text = format!(
+        "{} jobs fail, {} of about {} jobs of all types in the last {}",
+        of.job_type,
+        count(ends.failed),
+        count(ends.failed + ends.succeeded),
+        age(seconds)
+    );
+    Some(Watched { job_type: Some(of.job_type.clone()), ..Watched::new(text, seconds, Some(&of.outcomes)) })
+}
+
+/// Whether jobs of one type keep failing for good, and only watching can show how many others end.
+pub(in crate::diagnosis) fn one_type_may_fail(attempts: &Attempts) -> bool {
+    let Some(of) = attempts.only_failing_type() else { return false };
+    let are_many = of.outcomes.last_minute.failed >= 2 * SHARE_FROM && of.outcomes.just_now.failed > JOBS;
+    are_many && !attempts.has_successes && attempts.all.retrying == 0
+}
+
+fn watched_pile(seen: SeenEnds) -> Option<Watched> {
+    let FailingSpell { seconds, ends } = seen.unfinished.filter(|pile| pile.ends.failed >= SHARE_FROM)?;
+    let jobs = count(ends.failed);
+    let text = format!("probably every job fails, {jobs} started in the last {} and haven't ended", age(seconds));
+    Some(Watched::new(text, seconds, None))
 }
 
 /// Goes by the counters of pgwake's workers, where finished jobs leave no trace.

@@ -5,8 +5,8 @@ use tokio_postgres::types::Type;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
 use crate::model::{
-    Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, Overdue, Repeater,
-    Repeats, Unclaimable, Ways,
+    Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, OnFailure, Overdue,
+    Repeater, Repeats, Unclaimable, Ways,
 };
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::NO_TIME;
@@ -26,11 +26,17 @@ impl Queue {
         let is_refused =
             |action: &JobAction| self.profile().is_guessed() || !library.action(*action).is_offered();
         let is_foreign = self.profile().library.is_some() || self.profile().schema != "pgwake";
+        let on_failure = library.rescue.as_ref().and_then(|rescue| rescue.on_failure);
         Ways {
             library: self.profile().library_name().map(str::to_owned),
             is_foreign,
             always_wakes: library.always_wakes,
-            retry_adds_row: library.retry_adds_row,
+            retry_adds_row: library.retry_adds_row || on_failure == Some(OnFailure::Replaces),
+            lacks_attempts: !self.profile().is_guessed()
+                && self.profile().library.is_some()
+                && library.job.attempts.is_none()
+                && library.job.error.is_none()
+                && self.inner.sql.activity.history.is_empty(),
             arrivals_lag: self.arrivals_lag(),
             rescue: library.rescue.clone().map(|mut rescue| {
                 rescue.name = rescue.name.as_deref().map(clean);

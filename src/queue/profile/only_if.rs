@@ -18,7 +18,10 @@ impl Library {
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
         all.extend(self.workers.iter().map(|workers| &workers.only_if));
         let lookups = [&self.leader, &self.elsewhere, &self.index_schema];
-        all.extend(lookups.into_iter().flatten().map(|lookup| &lookup.only_if));
+        for first in lookups {
+            let alternatives = std::iter::successors(first.as_ref(), |lookup| lookup.otherwise.as_deref());
+            all.extend(alternatives.map(|lookup| &lookup.only_if));
+        }
         let sections = [&self.release, &self.retry, &self.give_up, &self.run_now];
         let sections = sections.into_iter().chain(&self.retry_cancelled).chain(&self.give_up_blocked);
         for first in sections {
@@ -46,7 +49,9 @@ impl Library {
         self.blocked.retain(|blocked| fits(&blocked.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));
         for lookup in [&mut self.leader, &mut self.elsewhere, &mut self.index_schema] {
-            lookup.take_if(|lookup| !fits(&lookup.only_if));
+            while let Some(unfit) = lookup.take_if(|lookup| !fits(&lookup.only_if)) {
+                *lookup = unfit.otherwise.map(|other| *other);
+            }
         }
         for action in self.actions_mut() {
             while !fits(&action.only_if) {

@@ -60,6 +60,8 @@ pub(in crate::queue) struct SessionsSql {
 pub(in crate::queue) struct LookupSql {
     pub only_if: Option<String>,
     pub select: String,
+    /// Used if `only_if` doesn't hold.
+    pub otherwise: Option<Box<LookupSql>>,
 }
 
 /// How often idle workers look for jobs by default.

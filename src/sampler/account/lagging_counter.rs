@@ -3,7 +3,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::rates::{DONE_WINDOW, JobCounts};
+use super::job_counts::{DONE_WINDOW, JobCounts};
 use crate::model::{Flow, Reading};
 
 /// A session reports its statistics within this time. Jobs that it hasn't reported by then weren't inserted, but revived.
@@ -11,6 +11,9 @@ const LONGEST_LAG: TimeDelta = TimeDelta::seconds(60);
 
 /// It usually does so within this time.
 const USUAL_LAG: TimeDelta = TimeDelta::seconds(12);
+
+/// Seconds by which the lag varies while a session is busy.
+const LAG_VARIES_S: f64 = 2.0;
 
 #[derive(Default)]
 pub(super) struct LaggingCounter {
@@ -20,13 +23,18 @@ pub(super) struct LaggingCounter {
     /// Jobs that `total` has, and the server's count doesn't yet.
     unreported: i64,
     last_ahead: DateTime<Utc>,
-    /// The first sample, whose jobs may not have been reported either. It explains one lump.
-    first: Option<JobCounts>,
-    /// When it did.
+    /// Jobs of the first sample that may not have been reported either.
+    inherited: i64,
+    /// Until when they explain one lump of any size.
+    lump_until: Option<DateTime<Utc>>,
+    /// The inserts that they have explained beside that lump.
+    varied: i64,
+    /// When they last explained any.
     explained_at: Option<DateTime<Utc>>,
 }
 
 struct Before {
+    at: DateTime<Utc>,
     inserts: i64,
     left: Option<i64>,
 }
@@ -34,29 +42,38 @@ struct Before {
 impl LaggingCounter {
     pub(super) fn correct(&mut self, counts: &mut JobCounts) {
         let Ok(Some(inserts)) = counts.arrived else { return };
-        if let Some(before) = self.before.replace(Before { inserts, left: counts.left }) {
+        if let Some(before) = self.before.replace(Before { at: counts.at, inserts, left: counts.left() }) {
             if counts.at - self.last_ahead > LONGEST_LAG {
                 self.unreported = 0;
             }
             // After a reset of the statistics, only the growth is known.
             let reported = (inserts - before.inserts).max(0);
-            let growth = counts.left.zip(before.left).map_or(0, |(is, was)| (is - was).max(0));
+            let growth = counts.left().zip(before.left).map_or(0, |(is, was)| (is - was).max(0));
             let arrived = growth.max(reported - self.unreported);
             if arrived > reported {
                 self.last_ahead = counts.at;
             }
             self.unreported += arrived - reported;
-            self.total += arrived - self.explain(arrived - growth, counts.at);
+            let seconds = (counts.at - before.at).as_seconds_f64();
+            let has_shrunk = counts.left() < before.left;
+            let variation =
+                if has_shrunk { 0.0 } else { (growth as f64 / seconds).max(1.0) * LAG_VARIES_S };
+            self.total += arrived - self.explain(arrived - growth, variation.ceil() as i64, counts.at);
         } else {
-            self.first = Some(counts.clone());
+            self.inherited = counts.left().unwrap_or(0);
+            self.lump_until = Some(counts.at + USUAL_LAG);
         }
         counts.arrived = Ok(Some(self.total));
     }
 
     /// How many of these inserts, whose jobs never showed up, may be from before the first sample.
-    fn explain(&mut self, unseen: i64, now: DateTime<Utc>) -> i64 {
-        let first = self.first.take_if(|first| unseen > 0 && now - first.at <= USUAL_LAG);
-        let explained = first.and_then(|first| first.left).unwrap_or(0).min(unseen);
+    fn explain(&mut self, unseen: i64, variation: i64, now: DateTime<Utc>) -> i64 {
+        let mut explained = unseen.min(self.inherited);
+        if self.lump_until.take_if(|until| unseen > 0 && now <= *until).is_none() {
+            explained = explained.min(variation - self.varied).max(0);
+            self.varied += explained;
+        }
+        self.inherited -= explained;
         if explained > 0 {
             self.explained_at = Some(now);
         }
@@ -79,14 +96,14 @@ impl LaggingCounter {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sampler::account::job_counts::counts;
 
     /// The corrected counts for samples of (second, inserts, unfinished jobs).
     fn corrected(samples: &[(i64, i64, i64)]) -> Vec<i64> {
         let mut counter = LaggingCounter::default();
         let mut totals = Vec::new();
         for (second, inserts, left) in samples {
-            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(*second);
-            let mut counts = JobCounts { at, arrived: Ok(Some(*inserts)), left: Some(*left) };
+            let mut counts = counts(*second, *inserts, Some(*left));
             counter.correct(&mut counts);
             totals.push(counts.arrived.unwrap().unwrap());
         }

@@ -1,0 +1,180 @@
+//! Sets new rows against the growth of the counts. What's missing has left the queue.
+//!
+//! That needs exact counts, and gives estimates, because a rolled-back insert also uses an id.
+
+use super::job_counts::{DONE_WINDOW, JobCounts, needs_second_sample};
+use super::lagging_counter::LaggingCounter;
+use crate::model::{Flow, Reading, Trouble, Turnover};
+use crate::sampler::rates::WorkerRates;
+
+#[derive(Default)]
+pub(in crate::sampler) struct Balance {
+    /// The passes within [`DONE_WINDOW`], oldest first.
+    earlier: Vec<JobCounts>,
+    inserts: LaggingCounter,
+    /// Jobs that seem to have left, and haven't counted as progress yet.
+    unconfirmed: i64,
+}
+
+/// What one pass adds to the account.
+pub(in crate::sampler) struct Entry {
+    pub flow: Flow,
+    pub turnover: Option<Turnover>,
+}
+
+impl Balance {
+    /// The next pass can't be compared with the earlier ones.
+    pub(in crate::sampler) fn clear(&mut self) {
+        self.earlier.clear();
+    }
+
+    pub(in crate::sampler) fn add(
+        &mut self,
+        mut now: JobCounts,
+        arrivals_lag: bool,
+        reported: &WorkerRates,
+    ) -> Entry {
+        if arrivals_lag {
+            self.inserts.correct(&mut now);
+        }
+        let mut flow = Flow {
+            arrived: self
+                .arrival_rate(&now)
+                .map_or_else(Reading::unknown, |rate| Reading::estimate(rate, now.at)),
+            done: self.done_rate(&now, reported),
+            failed: match reported.failed {
+                Some(rate) => Reading::estimate(rate, now.at),
+                None => Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned())),
+            },
+        };
+        self.inserts.doubt(&mut flow, now.at);
+        let turnover = self.turnover(&now);
+        self.earlier.retain(|earlier| now.at - earlier.at < DONE_WINDOW);
+        self.earlier.push(now);
+        Entry { flow, turnover }
+    }
+
+    /// An insert that isn't committed yet looks like a job that left. So while jobs wait, the next pass has to confirm it.
+    fn turnover(&mut self, now: &JobCounts) -> Option<Turnover> {
+        let before = std::mem::take(&mut self.unconfirmed);
+        let last = self.earlier.last()?;
+        let mut turnover = now.turnover_since(last)?;
+        if let Some(finished) = now.finished_since(last) {
+            let open = before + finished;
+            let confirmed = if now.has_ready { open.min(before) } else { open };
+            // Jobs that come back from done would hide all progress for a long time.
+            self.unconfirmed = (open - confirmed.max(0)).max(turnover.inserted.max(1).saturating_mul(-10));
+            turnover.has_any_left = confirmed > 0;
+        }
+        Some(turnover)
+    }
+
+    fn arrival_rate(&self, now: &JobCounts) -> Result<f64, Trouble> {
+        now.arrived.clone()?;
+        let last = self.earlier.last().ok_or_else(needs_second_sample)?;
+        Ok(now.inserted_since(last)? as f64 / now.seconds_since(last))
+    }
+
+    fn done_rate(&self, now: &JobCounts, reported: &WorkerRates) -> Reading<f64> {
+        // Use the lower rate: a rolled-back insert looks like a finished job, and worker reports lag by a few seconds.
+        if let Some(rate) =
+            self.counted_done_rate(now).into_iter().chain(reported.done).min_by(f64::total_cmp)
+        {
+            return Reading::estimate(rate, now.at);
+        }
+        Reading::unknown(match self.arrival_rate(now) {
+            _ if self.earlier.is_empty() => needs_second_sample(),
+            // Reading the jobs needs no right on their sequence.
+            Err(Trouble::NoPrivilege) => {
+                Trouble::NotApplicable("no privilege to read the id sequence".to_owned())
+            }
+            Err(why) => why,
+            Ok(_) => {
+                Trouble::NotApplicable("not all counts are exact, and no worker is reporting".to_owned())
+            }
+        })
+    }
+
+    fn counted_done_rate(&self, now: &JobCounts) -> Option<f64> {
+        let first = self.earlier.iter().find(|then| then.left().is_some())?;
+        let finished = now.finished_since(first)?;
+        // In a growing queue where nothing had finished, these may be inserts that aren't committed yet.
+        let was_stalled = self.earlier.last()?.finished_since(first).is_some_and(|jobs| jobs <= 0);
+        if was_stalled && now.left() > first.left() {
+            return Some(0.0);
+        }
+        Some(finished.max(0) as f64 / now.seconds_since(first))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sampler::account::job_counts::counts;
+
+    fn flow(passes: &[JobCounts], reported: &WorkerRates) -> Flow {
+        let mut balance = Balance::default();
+        let mut entries: Vec<_> =
+            passes.iter().map(|pass| balance.add(pass.clone(), false, reported)).collect();
+        entries.pop().unwrap().flow
+    }
+
+    #[test]
+    fn done_is_arrivals_plus_the_drop_in_backlog() {
+        let f = flow(&[counts(0, 100, Some(50)), counts(2, 140, Some(30))], &WorkerRates::default());
+        assert_eq!(f.arrived.current(), Some(&20.0));
+        assert_eq!(f.done.current(), Some(&30.0));
+    }
+
+    #[test]
+    fn rolled_back_inserts_are_not_done_if_workers_report() {
+        let idle = WorkerRates { done: Some(0.0), ..WorkerRates::default() };
+        let f = flow(&[counts(0, 100, Some(0)), counts(2, 300, Some(0))], &idle);
+        assert_eq!(f.done.current(), Some(&0.0));
+    }
+
+    #[test]
+    fn the_first_pass_has_no_rate_and_does_not_say_zero() {
+        let f = flow(&[counts(0, 100, Some(50))], &WorkerRates::default());
+        assert_eq!((f.arrived.value(), f.done.value()), (None, None));
+        assert!(f.arrived.trouble().unwrap().to_string().contains("second sample"));
+    }
+
+    #[test]
+    fn a_sequence_that_went_backwards_gives_no_rate() {
+        let f = flow(&[counts(0, 100, Some(5)), counts(1, 3, Some(5))], &WorkerRates::default());
+        assert_eq!(f.arrived.value(), None);
+        assert_eq!(f.done.value(), None);
+    }
+
+    #[test]
+    fn without_exact_counts_the_workers_counters_are_used() {
+        let reported = WorkerRates { done: Some(7.0), ..WorkerRates::default() };
+        let f = flow(&[counts(0, 1, None), counts(1, 1, None)], &reported);
+        assert_eq!(f.done.current(), Some(&7.0));
+        let f = flow(&[counts(0, 1, None), counts(1, 1, None)], &WorkerRates::default());
+        assert_eq!(f.done.value(), None);
+    }
+
+    #[test]
+    fn a_counter_that_catches_up_is_no_progress_and_no_rate() {
+        let mut balance = Balance::default();
+        for (second, inserts) in (0..).zip([0, 4, 7, 12, 15, 18, 21]) {
+            let entry =
+                balance.add(counts(second, inserts, Some(60 + 3 * second)), true, &WorkerRates::default());
+            assert!(!entry.turnover.unwrap_or_default().has_any_left, "second {second}");
+            assert_eq!(entry.flow.done.current().unwrap_or(&0.0), &0.0, "second {second}");
+        }
+    }
+
+    #[test]
+    fn while_jobs_wait_the_next_pass_confirms_that_one_has_left() {
+        for (ready, has_any_left) in [(5, true), (6, false)] {
+            let mut balance = Balance::default();
+            let passes = [counts(0, 0, Some(5)), counts(1, 1, Some(5)), counts(2, 1, Some(ready))];
+            let found = passes
+                .map(|pass| balance.add(pass, false, &WorkerRates::default()).turnover.unwrap_or_default());
+            assert_eq!(found.map(|turnover| turnover.has_any_left), [false, false, has_any_left]);
+        }
+    }
+}

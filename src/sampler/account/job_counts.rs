@@ -1,0 +1,110 @@
+//! The counts of one pass, and the difference between two.
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::model::{Counts, Reading, Trouble, Turnover};
+
+/// The rate of finished jobs is averaged over this period, because the counts aren't all read at the same instant.
+pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
+
+/// The figures of one pass. A sum is `None` unless its counts are exact.
+#[derive(Clone, Debug, PartialEq)]
+pub(in crate::sampler) struct JobCounts {
+    pub at: DateTime<Utc>,
+    pub arrived: Result<Option<i64>, Trouble>,
+    /// Jobs that are neither done nor failed.
+    rest: Option<i64>,
+    failed: Option<i64>,
+    /// Whether the table can't tell some state, whose jobs are then in neither sum.
+    lacks_state: bool,
+    pub(super) has_ready: bool,
+}
+
+impl JobCounts {
+    pub(in crate::sampler) fn new(
+        at: DateTime<Utc>,
+        arrived: Result<Option<i64>, Trouble>,
+        counts: &Counts,
+    ) -> Self {
+        let mut rest = vec![&counts.ready, &counts.scheduled, &counts.running];
+        rest.extend(counts.optional().map(|(_, count)| count));
+        Self {
+            at,
+            arrived,
+            lacks_state: is_lacking(&counts.failed) || rest.iter().copied().any(is_lacking),
+            rest: rest.into_iter().map(exact).sum(),
+            failed: exact(&counts.failed),
+            has_ready: counts.ready.current() != Some(&0),
+        }
+    }
+
+    /// Jobs in all states but done.
+    pub(super) fn left(&self) -> Option<i64> {
+        if self.lacks_state {
+            return None;
+        }
+        Some(self.rest? + self.failed?)
+    }
+
+    pub(super) fn seconds_since(&self, then: &Self) -> f64 {
+        (self.at - then.at).as_seconds_f64()
+    }
+
+    pub(super) fn inserted_since(&self, then: &Self) -> Result<i64, Trouble> {
+        let is = self.arrived.clone()?.unwrap_or(0);
+        let was = then.arrived.clone().map_err(|_| needs_second_sample())?.unwrap_or(0);
+        if self.at <= then.at {
+            return Err(needs_second_sample());
+        }
+        if is < was {
+            return Err(Trouble::NotApplicable("counter reset".to_owned()));
+        }
+        Ok(is - was)
+    }
+
+    pub(super) fn turnover_since(&self, then: &Self) -> Option<Turnover> {
+        let inserted = self.inserted_since(then).ok()?;
+        let failed = self.failed.zip(then.failed).map(|(is, was)| is - was);
+        let growth = self.rest? - then.rest? + failed.unwrap_or(0);
+        Some(Turnover {
+            seconds: self.seconds_since(then),
+            inserted,
+            gone: inserted - growth,
+            failed,
+            has_any_left: false,
+        })
+    }
+
+    /// `None` unless all states were counted both times.
+    pub(super) fn finished_since(&self, then: &Self) -> Option<i64> {
+        self.left().and(then.left())?;
+        Some(self.turnover_since(then)?.gone)
+    }
+}
+
+fn is_lacking(count: &Reading<u64>) -> bool {
+    matches!(count.trouble(), Some(Trouble::NotApplicable(_)))
+}
+
+fn exact(count: &Reading<u64>) -> Option<i64> {
+    if is_lacking(count) {
+        return Some(0);
+    }
+    i64::try_from(*count.exact_value()?).ok()
+}
+
+pub(super) fn needs_second_sample() -> Trouble {
+    Trouble::NotApplicable("needs a second sample".to_owned())
+}
+
+#[cfg(test)]
+pub(super) fn counts(second: i64, arrived: i64, ready: Option<i64>) -> JobCounts {
+    JobCounts {
+        at: DateTime::UNIX_EPOCH + TimeDelta::seconds(second),
+        arrived: Ok(Some(arrived)),
+        rest: ready,
+        failed: Some(0),
+        lacks_state: false,
+        has_ready: ready != Some(0),
+    }
+}
