@@ -3,6 +3,7 @@
 use super::facts::Facts;
 use super::findings::failing::one_type_may_fail;
 use super::findings::job_runs_long;
+use super::stuck::{LeaseJudge, Standing};
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
 
@@ -226,9 +227,28 @@ fn ends(facts: Facts<'_>) -> Answer {
     }
     match sample.counts.expired.current() {
         Some(expired @ 1..) => Answer::Yes(counted(*expired, "expired lease")),
+        _ if sample.activity.are_leases_cut => Answer::NotRecorded("all running jobs"),
         _ if job_runs_long::FINDING.judge(facts).verdict.why_unjudged().is_some() => {
             Answer::NotRecorded("how long jobs run")
         }
-        _ => Answer::Yes("none stuck".to_owned()),
+        _ => Answer::Yes(about_runs(facts)),
     }
+}
+
+/// Says "none stuck" only if each run is short, or within a limit of its own. A stuck one may not have raised its alert yet.
+fn about_runs(facts: Facts<'_>) -> String {
+    let mut judge = LeaseJudge::new(facts);
+    let mut uncompared = Vec::new();
+    for lease in facts.leases() {
+        match judge.standing(lease) {
+            Standing::Orphaned(_) => return "a job has lost its worker".to_owned(),
+            Standing::Long(_) => return "a job runs long".to_owned(),
+            _ => uncompared.extend(judge.uncompared_s(lease).map(|seconds| (lease, seconds))),
+        }
+    }
+    let Some((lease, seconds)) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
+        return "none stuck".to_owned();
+    };
+    let has = if lease.since.is_some() || lease.run.is_start_seen { "has" } else { "may have" };
+    format!("a job {has} run for {}, usual time unknown", age(seconds))
 }

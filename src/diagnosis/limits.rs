@@ -123,7 +123,7 @@ impl<'a> Facts<'a> {
     }
 
     /// After how many seconds a job of this type takes far too long. `None` without a limit or a past.
-    pub(super) fn overlong_after(&self, job_type: &str) -> Option<f64> {
+    pub(crate) fn overlong_after(&self, job_type: &str) -> Option<f64> {
         let by_past = || Some((self.usual_run(job_type)? * FAR_LONGER).max(self.shortest_long_run()));
         self.run_limit(job_type).or_else(by_past)
     }
@@ -132,6 +132,27 @@ impl<'a> Facts<'a> {
     pub(super) fn overlong_for_others(&self, job_type: &str) -> Option<f64> {
         let by_past = || Some((self.longest_run(job_type)?.0 * FAR_LONGER).max(self.shortest_long_run()));
         self.run_limit(job_type).or_else(by_past)
+    }
+
+    /// How long a worker may keep a row lock that it has held for `held_s`. The job may be of any type that was due by then.
+    pub(super) fn lock_limit(&self, held_s: f64) -> f64 {
+        let read_at = self.backlog.and_then(|backlog| backlog.ready.at());
+        let read_ago_s = read_at.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
+        let attempts = self.sample.activity.attempts.value();
+        let mut limits = Vec::new();
+        for of in self.ready_types() {
+            // Figures from before the lock may lack its job. The two ages may be measured a second apart.
+            if read_ago_s > held_s || of.edge.is_some_and(|waited_s| waited_s + read_ago_s + 1.0 < held_s) {
+                continue;
+            }
+            let mut limit = self.wait_limit(Some(&of.job_type));
+            // Without a start time, the recorded wait includes the run.
+            if let Some(usual_s) = attempts.and_then(|all| all.of_type(&of.job_type)?.longest_wait_s) {
+                limit = limit.min((usual_s * FAR_LONGER).max(self.shortest_long_run()));
+            }
+            limits.push(self.run_limit(&of.job_type).unwrap_or(limit));
+        }
+        limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.wait_limit(None))
     }
 
     pub(super) fn leases(&self) -> &'a [Lease] {

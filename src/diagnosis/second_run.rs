@@ -12,6 +12,9 @@ pub(super) fn is_worrying(facts: Facts<'_>, lease: &Lease) -> bool {
     if lease.run.taken_over_after_s.is_none() {
         return false;
     }
+    if lease.run.is_taken_over_again {
+        return true;
+    }
     let mut normal_s = QUICK_S;
     if facts.sample.ways.on_failure() == OnFailure::Waits {
         // Every retry looks like this there.

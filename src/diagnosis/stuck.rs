@@ -109,6 +109,19 @@ impl<'a> LeaseJudge<'a> {
         if is_dated || is_watched { Standing::Normal } else { Standing::Undated }
     }
 
+    /// How long the job may have run, if that could be too long and only the general limits apply to it.
+    pub(super) fn uncompared_s(&mut self, lease: &'a Lease) -> Option<f64> {
+        if !matches!(self.limit(lease, false)?.basis, Basis::OtherJobs | Basis::NoPast) {
+            return None;
+        }
+        let mut start = lease.known_start();
+        if lease.since.is_none() && !lease.run.is_start_seen {
+            start = start.into_iter().chain(lease.run.not_before).min();
+        }
+        let seconds = (self.facts.sample.taken_at - start?).as_seconds_f64();
+        (seconds > self.shortest_long_s).then_some(seconds)
+    }
+
     fn long_run(&mut self, lease: &'a Lease) -> Option<LongRun> {
         let now = self.facts.sample.taken_at;
         let is_worker_alive = self.alive.contains(lease.holder.as_str())

@@ -35,6 +35,9 @@ pub struct Activity {
     pub sessions: Reading<WorkerSessions>,
     /// `None` in recordings from before pgwake followed it.
     pub pace: Option<Pace>,
+    /// Whether more jobs run than the limit for leases allows to read.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub are_leases_cut: bool,
     /// Only in somebody else's table, and only while its counts are exact.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen_ends: Option<SeenEnds>,

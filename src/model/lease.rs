@@ -121,6 +121,9 @@ pub struct RunClues {
     /// The age that the job's previous run had when this one began, if that run may still go on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub taken_over_after_s: Option<f64>,
+    /// Whether that previous run had replaced another in the same way.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_taken_over_again: bool,
 }
 
 impl RunClues {

@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use tokio::join;
 
 use super::account::{Ends, correct_rates};
+use super::glimpses::{self, Glimpses};
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::PaceWatch;
 use super::runs::RunWatch;
@@ -46,6 +47,7 @@ struct Watch {
     pace: PaceWatch,
     ends: Ends,
     runs: RunWatch,
+    glimpses: Glimpses,
 }
 
 /// What all queues of a batch share.
@@ -72,6 +74,19 @@ impl ActivityWatch {
     /// The queues were opened again, so their statements may be others.
     pub(super) fn forget_plans(&mut self) {
         self.0.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
+    }
+
+    pub(super) fn wants_glimpse(&self, queue: &Queue) -> bool {
+        self.0.get(queue.name()).is_some_and(|watch| watch.glimpses.is_wanted())
+    }
+
+    /// Reads only the leases. If that fails, the next pass reports why.
+    pub(super) async fn glimpse(&mut self, session: &Session, queue: &Queue) {
+        let Some(watch) = self.0.get_mut(queue.name()) else { return };
+        let leases = queue.leases(session, glimpses::MAX_LEASES as i64).await;
+        if let Some(at) = watch.glimpses.spend(leases.is_err()) {
+            watch.runs.add_glimpse(leases.unwrap_or_default(), at);
+        }
     }
 
     pub(super) async fn complete(
@@ -141,7 +156,9 @@ impl Watch {
         sample.library_workers = optional(workers, at);
         sample.activity = Activity { turnover: sample.activity.turnover, ..self.last.clone() };
         sample.activity.pace = Some(self.pace.update(sample));
+        sample.activity.are_leases_cut = are_leases_cut(sample, context.sampling);
         self.runs.update(sample);
+        self.glimpses.plan(sample);
         self.ends.update(sample);
         correct_rates(sample, &self.ends);
         doubt_counts(sample, queue.doubtful_states());
@@ -207,6 +224,7 @@ impl Watch {
                 true => Reading::unknown(standby::only_primary_knows()),
                 false => optional(sessions, at),
             },
+            are_leases_cut: false,
             pace: None,
             seen_ends: None,
             turnover: None,
@@ -224,6 +242,12 @@ impl Watch {
         self.plan = Some((plan.clone(), Instant::now()));
         Ok(plan)
     }
+}
+
+fn are_leases_cut(sample: &Sample, sampling: &Sampling) -> bool {
+    let read: u64 = sample.holders.current().into_iter().flatten().map(|holder| holder.held).sum();
+    read >= sampling.leases.unsigned_abs()
+        && sample.counts.running.exact_value().is_none_or(|jobs| *jobs > read)
 }
 
 /// Skips a read whose answer is known to be empty.

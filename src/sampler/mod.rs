@@ -9,6 +9,7 @@ mod clients;
 mod event_buffer;
 mod fast;
 mod fleet;
+mod glimpses;
 mod job_figures;
 mod known;
 mod leases;

@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
+use super::glimpses;
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
 use super::passes::{Batch, Extent, Passes, Site};
@@ -433,8 +434,10 @@ impl Sampler {
         let mut before = shown.borrow_and_update().queue.clone();
         let (due, mut pause) = (began + rhythm.all, self.setup.sampling.interval);
         let mut next = began + pause;
+        let mut glimpse_at = Instant::now() + glimpses::PAUSE;
         loop {
             self.ensure_same_tables().await?;
+            let wants_glimpse = self.queue_to_glimpse().is_some();
             let has_room = before.is_some() && next + pause / 2 <= due;
             tokio::select! {
                 biased;
@@ -450,6 +453,10 @@ impl Sampler {
                 () = sleep_until(next.into()), if has_room => {}
                 () = sleep_until(self.open.list_again_at.into()) => continue,
                 Ok(()) = shown.changed() => {}
+                () = sleep_until(glimpse_at.into()), if wants_glimpse => {
+                    glimpse_at = Box::pin(self.glimpse()).await?;
+                    continue;
+                }
             }
             let (name, started) = (shown.borrow_and_update().queue.clone(), Instant::now());
             // The queue that has left the screen must say that its next sample comes later, or it would seem stale.
@@ -471,6 +478,21 @@ impl Sampler {
                 sink.emit(Event::Sample(Box::new(sample)));
             }
         }
+    }
+
+    fn queue_to_glimpse(&self) -> Option<&Queue> {
+        self.open.known.queues.iter().find(|queue| self.passes.activity.wants_glimpse(queue))
+    }
+
+    /// Reads the leases of one queue between two passes. Returns the earliest time for the next such read.
+    async fn glimpse(&mut self) -> Result<Instant, Error> {
+        let began = Instant::now();
+        if let Some(queue) = self.queue_to_glimpse().cloned() {
+            let deadline = pass_deadline(1, self.setup.sampling.probe_timeout);
+            let read = self.passes.activity.glimpse(&self.open.session, &queue);
+            timeout(deadline, read).await.map_err(|_| Error::Deadline(deadline))?;
+        }
+        Ok(Instant::now() + glimpses::PAUSE.max(began.elapsed() * glimpses::PAUSE_PER_READ))
     }
 
     async fn read_shown(&mut self, queues: &[Queue]) -> Result<Vec<Sample>, Error> {

@@ -42,7 +42,7 @@ impl Run {
     }
 
     /// Whether this run may still go on, now that its job has another lease.
-    fn may_go_on(&self, sample: &Sample) -> bool {
+    fn may_go_on(&self, next: &Lease, sample: &Sample) -> bool {
         let ways = &sample.ways;
         // pgwake's worker stops a handler before its lease ends.
         let is_own = sample.workers.value().into_iter().flatten().any(|w| w.name == self.lease.holder);
@@ -52,7 +52,11 @@ impl Run {
         if !ways.is_foreign || is_own || is_dead || is_by_hand || is_late {
             return false;
         }
-        self.has_lapsed(sample.taken_at) || ways.on_failure() == OnFailure::Replaces
+        // Samples that are far apart miss the last moments of a lease.
+        let gap = next.since.zip(self.lease.expires).map(|(start, end)| start - end);
+        let follows_expiry = gap.is_some_and(|gap| (TimeDelta::zero()..=MOMENT).contains(&gap))
+            || ways.on_failure() == OnFailure::Waits && self.lease.is_expired(sample.taken_at);
+        follows_expiry || self.has_lapsed(sample.taken_at) || ways.on_failure() == OnFailure::Replaces
     }
 }
 
@@ -75,7 +79,7 @@ struct TypeRuns {
 
 impl TypeRuns {
     fn add(&mut self, run: &Run, is_doubtful: bool) {
-        let seconds = run.seconds().ceil();
+        let seconds = run.seconds().ceil().max(1.0);
         if seconds <= SHORT_S && !is_doubtful {
             self.short_runs += 1;
             self.longest_short_s = self.longest_short_s.max(seconds);
@@ -114,6 +118,8 @@ pub(super) struct RunWatch {
     running: HashMap<String, Run>,
     /// Runs whose leases expired lately, and whose jobs haven't been claimed again.
     lapsed: HashMap<String, Run>,
+    /// Runs that began after the last sample, by the job's id.
+    glimpsed: HashMap<String, Run>,
     types: BTreeMap<String, TypeRuns>,
 }
 
@@ -121,12 +127,16 @@ impl RunWatch {
     /// Adds what's known from earlier samples to the leases and the pace of this one.
     pub(super) fn update(&mut self, sample: &mut Sample) {
         let now = sample.taken_at;
-        let is_whole = sample.leases.is_current() && sample.has_all_leases() && !sample.leases.is_bound();
+        let is_whole = sample.leases.is_current()
+            && sample.has_all_leases()
+            && !sample.leases.is_bound()
+            && !sample.activity.are_leases_cut;
         if sample.leases.is_current() {
             sample.leases = sample.leases.map(|leases| self.follow(leases, sample, is_whole));
             self.arrived_at.get_or_insert(now);
         }
         self.was_whole = is_whole;
+        self.glimpsed.clear();
         self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
         self.types.retain(|_, runs| now - runs.last < MEMORY);
         if let Some(pace) = &mut sample.activity.pace {
@@ -135,20 +145,36 @@ impl RunWatch {
         self.remember(sample);
     }
 
+    /// Takes leases that were read between two samples. The next sample shows which of them have ended.
+    pub(super) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
+        for mut lease in leases {
+            if self.running.contains_key(&lease.id) || self.lapsed.contains_key(&lease.id) {
+                continue;
+            }
+            lease.run.first_seen = Some(at);
+            lease.run.is_start_seen = true;
+            let entry = self.glimpsed.entry(lease.id.clone());
+            entry.or_insert(Run { lease, standing: Standing::Normal, seen_at: at }).seen_at = at;
+        }
+    }
+
     fn follow(&mut self, leases: &[Lease], sample: &Sample, is_whole: bool) -> Vec<Lease> {
         let mut before = std::mem::take(&mut self.running);
         let mut leases = leases.to_vec();
         for lease in &mut leases {
+            self.glimpsed.remove(&lease.id);
             match before.remove(&lease.id).or_else(|| self.lapsed.remove(&lease.id)) {
                 Some(Run { lease: same, .. }) if is_same_run(&same, lease) => {
                     lease.run.first_seen = same.run.first_seen;
                     lease.run.is_start_seen = same.run.is_start_seen;
                     lease.run.taken_over_after_s = same.run.taken_over_after_s;
+                    lease.run.is_taken_over_again = same.run.is_taken_over_again;
                 }
                 earlier => self.begin(lease, earlier, sample),
             }
         }
         if is_whole && self.was_whole {
+            before.extend(self.glimpsed.drain());
             for run in before.into_values() {
                 self.end(run, sample);
             }
@@ -162,9 +188,11 @@ impl RunWatch {
             lease.run.is_start_seen = self.was_whole || earlier.is_some();
         }
         if let Some(earlier) = earlier
-            && earlier.may_go_on(sample)
+            && earlier.may_go_on(lease, sample)
         {
             lease.run.taken_over_after_s = earlier.lease.known_run_s(sample.taken_at);
+            lease.run.is_taken_over_again =
+                earlier.lease.run.taken_over_after_s.is_some() && earlier.lease.is_expired(sample.taken_at);
         }
         // The job is back for another attempt, so its last run didn't get it done.
         if let Some(runs) = self.types.get_mut(&lease.job_type) {
@@ -271,6 +299,28 @@ mod tests {
             _ => None,
         });
         assert_eq!(longest_s(released), 1.0);
+    }
+
+    #[test]
+    fn distant_samples_see_takeovers_and_learn_from_the_runs_between_them() {
+        let mut watch = RunWatch::default();
+        let mut sample = Sample::empty("jobs", at(0));
+        sample.ways.is_foreign = true;
+        sample.activity.pace = Some(Pace::default());
+        for second in (1..=61).step_by(5) {
+            let start = second / 30 * 30;
+            let hanging =
+                Lease { attempts: Some(1 + second / 30), expires: Some(at(start + 30)), ..lease(0, start) };
+            sample.taken_at = at(second);
+            sample.leases = Reading::exact(vec![hanging.clone()], at(second));
+            watch.update(&mut sample);
+            let run = sample.leases.value().unwrap()[0].run;
+            assert_eq!(run.taken_over_after_s.is_some(), second > 30);
+            assert_eq!(run.is_taken_over_again, second > 60);
+            watch.add_glimpse(vec![hanging, lease(second, second + 1)], at(second + 2));
+        }
+        let seen = &sample.activity.pace.unwrap().runs[0];
+        assert_eq!((seen.runs, seen.longest_s), (12, 1.0));
     }
 
     #[test]

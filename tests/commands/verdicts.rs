@@ -212,7 +212,7 @@ async fn without_heartbeats_a_missing_worker_is_only_probable() {
 async fn a_lease_is_an_orphan_only_with_proof() {
     let held = "insert into rows (state, started, tries, worker) values ('doing', '4 min', 1, 'w1');";
     let unrecorded = Scene::with(PROFILE, &[held]).await;
-    unrecorded.expect("healthy", "none stuck");
+    unrecorded.expect("healthy", "usual time unknown");
     unrecorded.expect_job(1, "running", "locked by w1 for ");
     let scene = Scene::new(&[held, "insert into beats (name, up) values ('w1', '1 min');"]).await;
     scene.expect("worker-gone", "w1 was restarted");
@@ -229,6 +229,14 @@ async fn a_long_job_is_compared_with_its_type_or_its_limit() {
     scene.expect_job(51, "job-runs-long", "usually takes");
     scene.configure("[limits.tasks.mail]\nlongest_run = '10m'");
     scene.expect("healthy", "none stuck");
+}
+
+#[tokio::test]
+async fn a_cut_list_of_leases_does_not_show_that_none_is_stuck() {
+    let held = "insert into rows (state, started, tries, worker) select 'doing', '1 s', 1, 'w1' from generate_series(1, 101);";
+    let scene = Scene::new(&[ALIVE, held]).await;
+    scene.configure("[sampling]\nleases = 100");
+    scene.expect("healthy", "can't see all running jobs");
 }
 
 #[tokio::test]

@@ -138,3 +138,18 @@ fn cancel_and_terminate_are_refused_while_disconnected() {
         assert!(app.notice(end()).is_some_and(|n| n.contains("can't")), "{:?}", app.notice(end()));
     }
 }
+
+#[test]
+fn a_row_lock_is_a_run_for_a_while_if_the_table_has_no_running_state_and_others_get_done() {
+    for (held_s, others_end, is_named) in [(20.0, true, false), (20.0, false, true), (90.0, true, true)] {
+        let app = with(|s| {
+            due(s);
+            let by = RowLocker { pid: Some(7), seconds: Some(held_s), rows: 1, ..RowLocker::default() };
+            s.evidence.locked_rows = Reading::exact(LockedRows { seen: 2, by: vec![by] }, s.taken_at);
+            s.counts.running = Reading::unknown(Trouble::NotApplicable("no such state".into()));
+            s.activity.pace =
+                Some(Pace { last_progress: others_end.then_some(s.taken_at), ..Pace::default() });
+        });
+        assert_eq!(app.diagnosis(end()).name == "rows-locked", is_named, "{held_s} s, {others_end}");
+    }
+}

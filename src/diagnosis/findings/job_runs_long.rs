@@ -37,7 +37,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         if has_undated {
             return Judged::not_applicable("the table doesn't say when jobs started");
         }
-        if s.leases.is_bound() {
+        if s.leases.is_bound() || s.activity.are_leases_cut {
             return Judged::not_applicable("not all running jobs were found");
         }
         return Judged::good("none");

@@ -1,7 +1,7 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::model::{LockedRows, Trouble, locker_name};
+use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::ago;
 
 finding! {
@@ -29,6 +29,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         };
     };
     let Some(locker) = rows.stuck_by() else { return Judged::good("none") };
+    if rows.by.iter().all(|locker| is_at_work(facts, locker)) {
+        return Judged::good("probably by workers");
+    }
     let name = locker_name(locker.pid, locker.prepared.as_ref(), &locker.application);
     let rows = match rows.seen {
         seen if seen == locker.rows => format!("the first {seen} jobs"),
@@ -37,6 +40,17 @@ fn judge(facts: Facts<'_>) -> Judged {
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since} · {}", facts.waiting());
     Judged::bad(name).blaming(Culprit::of_locker(locker.pid, locker.prepared.as_ref())).because(text)
+}
+
+/// Where a table has no running state, a worker holds a job by its row lock. That's normal for a while, if other jobs get done.
+fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
+    let holds_by_lock = matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)));
+    let others_end = facts.quiet_s().is_some_and(|quiet| quiet <= facts.shortest_patience(None));
+    if !holds_by_lock || !others_end || locker.prepared.is_some() {
+        return false;
+    }
+    let held_s = locker.seconds.unwrap_or(facts.oldest());
+    held_s <= facts.lock_limit(held_s)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
