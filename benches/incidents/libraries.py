@@ -32,6 +32,8 @@ class Library:
     waits_for_batch: bool = False
     #: Whether its workers get wake-ups, so that a new job doesn't wait for the next poll.
     listens: bool = False
+    #: Whether its workers always have a session. If not, a missing session doesn't show that they're gone.
+    keeps_connection: bool = True
     #: What pgwake needs to find the queue.
     options: tuple[str, ...] = ()
     #: For scenarios that use SQL: the column that says when a job is due.

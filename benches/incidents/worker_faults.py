@@ -23,7 +23,13 @@ WATCHED_FOR = 40
 LONGEST_SILENCE = 60
 
 
-@fault(Truth(("no-worker",), ("scheduled-overdue", *STANDSTILL), 5, NOTHING_STARTS_FOR_5S), LIBRARIES)
+def stopped_truth(library: Library) -> Truth:
+    # Where workers may connect for each poll, the database holds no more than the symptom.
+    causes = ("no-worker",) if library.keeps_connection else ("no-worker", "nothing-starts")
+    return Truth(causes, ("scheduled-overdue", *STANDSTILL), 5, NOTHING_STARTS_FOR_5S)
+
+
+@fault(stopped_truth, LIBRARIES)
 def worker_stopped(stage: Stage) -> None:
     """The only worker stops gracefully, and nobody starts another."""
     worker = stage.warm_up()

@@ -210,9 +210,7 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     if health.is_unknown() {
         return unknown(detail);
     }
-    // A rate that comes from counts may be noise, unless some job was seen to move.
-    let is_still = is_none_done || facts.quiet_s().is_none() && s.survey.is_none();
-    if facts.oldest() >= WAITS && is_still && matches!(health.starts, Answer::TooEarly(_)) {
+    if facts.awaits_a_start() {
         return answer("waiting", Level::Unknown, "waiting", detail);
     }
     if end.is_some() && facts.oldest() > facts.shortest_patience(None) {

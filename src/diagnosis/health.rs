@@ -80,6 +80,14 @@ impl Health {
 }
 
 impl Facts<'_> {
+    /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
+    pub(crate) fn awaits_a_start(self) -> bool {
+        // A rate that comes from counts may be noise, but in a surveyed table it's all that there is.
+        let seems_to_move =
+            self.sample.survey.is_some() && self.trend.now.done.is_some_and(|done| done > 0.0);
+        self.oldest() >= WAITS && !seems_to_move && matches!(starts(self), Answer::TooEarly(_))
+    }
+
     pub(crate) fn health(self) -> Health {
         Health { starts: starts(self), succeeds: succeeds(self), ends: ends(self) }
     }
@@ -98,7 +106,14 @@ fn starts(facts: Facts<'_>) -> Answer {
     }
     let has_started = match &sample.activity.pace {
         Some(pace) => {
-            facts.quiet_s().is_some_and(|quiet| quiet <= pace.longest_pause_s.unwrap_or(0.0) + WAITS)
+            // The table's own record of starts is read less often.
+            let unread_s = match sample.activity.attempts.at() {
+                Some(at) if pace.known_since.is_none() => (sample.taken_at - at).as_seconds_f64(),
+                _ => 0.0,
+            };
+            facts
+                .quiet_s()
+                .is_some_and(|quiet| quiet <= pace.longest_pause_s.unwrap_or(0.0) + WAITS + unread_s)
         }
         None => facts.trend.now.done.is_some_and(|done| done > 0.0),
     };
@@ -123,8 +138,17 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         return (longest >= WAITS)
             .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
     }
-    let pause = facts.usual_pause().filter(|pause| *pause >= WAITS && facts.standstill().is_none())?;
-    Some(format!("workers usually take jobs within {}", age(pause)))
+    let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
+    if let Some(pause) = facts.usual_pause()
+        && pause >= WAITS
+        && still_s <= pause + WAITS
+    {
+        return Some(format!("workers usually take jobs within {}", age(pause)));
+    }
+    let poll_s = *facts.sample.activity.poll.current()?;
+    let is_alive = facts.live_library_workers().is_some_and(|live| !live.is_empty());
+    (is_alive && poll_s > WAITS && still_s <= poll_s + WAITS)
+        .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
 }
 
 fn succeeds(facts: Facts<'_>) -> Answer {

@@ -42,6 +42,15 @@ struct Point {
     is_ready_exact: bool,
 }
 
+impl Point {
+    fn exact_ready(&self) -> Option<f64> {
+        if self.is_ready_exact { self.values[Curve::Ready as usize] } else { None }
+    }
+}
+
+/// Growth came at once if one sample brought this share of it.
+const AT_ONCE: f64 = 0.8;
+
 /// The time over which [`Trend::longer`] is averaged.
 pub(super) const TREND_SPAN: Duration = Duration::from_secs(30);
 
@@ -69,6 +78,8 @@ pub struct Trend {
     pub ready_growth: Option<f64>,
     /// Whether fewer jobs are ready than a few seconds ago, or than in the first sample.
     pub has_shrunk: bool,
+    /// Whether nearly all of the recent growth came at once.
+    pub is_burst: bool,
 }
 
 /// Summary of the wake-ups that pgwake recently received for a queue.
@@ -265,15 +276,27 @@ impl Series {
                 .or(self.points.front())
                 .and_then(|from| self.ready_growth(from))
                 .is_some_and(|jobs| jobs < 0.0),
+            is_burst: self.is_burst(now),
         }
     }
 
-    fn ready_growth(&self, earlier: &Point) -> Option<f64> {
-        let latest = self.points.back()?;
-        if !latest.is_ready_exact || !earlier.is_ready_exact {
-            return None;
+    fn is_burst(&self, now: Duration) -> bool {
+        let mut growth = 0.0;
+        let mut largest: f64 = 0.0;
+        let newest_first = self.points.iter().rev();
+        for (step, (later, earlier)) in newest_first.clone().zip(newest_first.skip(1)).enumerate() {
+            let (Some(is), Some(was)) = (later.exact_ready(), earlier.exact_ready()) else { return false };
+            growth += is - was;
+            largest = largest.max(is - was);
+            if step > 0 && earlier.at + RATE_SPAN <= now {
+                return largest > 0.0 && largest >= growth * AT_ONCE;
+            }
         }
-        Some(latest.values[Curve::Ready as usize]? - earlier.values[Curve::Ready as usize]?)
+        false
+    }
+
+    fn ready_growth(&self, earlier: &Point) -> Option<f64> {
+        Some(self.points.back()?.exact_ready()? - earlier.exact_ready()?)
     }
 
     /// Recent wake-ups. `None` if pgwake wasn't listening during the last two samples, or if those samples are stale.

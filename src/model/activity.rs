@@ -30,7 +30,7 @@ pub struct Activity {
     /// Jobs per second that became due lately and are still ready. Read only while there's a backlog.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub became_due: Reading<f64>,
-    /// Read only while jobs wait, and only where workers don't report to pgwake.
+    /// Read only while jobs arrive, wait or run, and only where workers don't report to pgwake.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub sessions: Reading<WorkerSessions>,
     /// `None` in recordings from before pgwake followed it.
@@ -297,6 +297,19 @@ pub struct WorkerSessions {
     pub listeners: u64,
     /// Their last statement is hidden from this role, or says nothing, as COMMIT does.
     pub unclear: u64,
+    /// When one of them last began a worker's statement that has ended since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_active: Option<DateTime<Utc>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended: Option<EndedSessions>,
+}
+
+/// Lasting sessions that may have been a worker's, and that ended at about the same time as the last job.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndedSessions {
+    pub sessions: u64,
+    /// Whether a session that may be a worker's has come at that time or since.
+    pub has_successor: bool,
 }
 
 /// How work moves, by the table's times and by what pgwake has seen since it started.
@@ -309,6 +322,9 @@ pub struct Pace {
     pub last_progress: Option<DateTime<Utc>>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
+    /// The longest wait of a job that others overtook, and that then started. A timer may start its workers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub longest_overtaken_s: Option<f64>,
     /// Leases that pgwake saw come and go, by type.
     pub runs: Vec<SeenRuns>,
 }

@@ -228,6 +228,14 @@ impl Fields for Row {
     }
 }
 
+/// Reads the column with this name.
+pub(crate) fn column<'a, T: FromSql<'a>>(row: &'a Row, name: &str) -> Result<T, Error> {
+    match row.columns().iter().position(|column| column.name() == name) {
+        Some(at) => row.field(at),
+        None => Err(Error::Value(format!("the answer has no column {name}"))),
+    }
+}
+
 impl From<tokio_postgres::Error> for Error {
     fn from(e: tokio_postgres::Error) -> Self {
         Self::Statement(error_details(&e))

@@ -30,6 +30,7 @@ pub use conninfo::{
 };
 pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
 pub use error::Error;
+pub(crate) use error::column;
 #[doc(hidden)]
 pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
 #[doc(hidden)]

@@ -32,8 +32,8 @@ pub use faults::*;
 #[doc(hidden)]
 pub use mark::Mark;
 pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Extent, HistoryPoint, HistoryWatch, LeaseSummary, PageTally, Places,
-    Scan, StatePlaces, WorkerPast, read_pasts,
+    ActivityPlan, AuditTrail, Bucket, Connected, Extent, HistoryPoint, HistoryWatch, LeaseSummary,
+    PageTally, Places, Scan, StatePlaces, WorkerPast, read_pasts,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};

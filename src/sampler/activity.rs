@@ -13,11 +13,12 @@ use super::glimpses::{self, Glimpses};
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::PaceWatch;
 use super::runs::RunWatch;
+use super::session_watch::SessionWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
-use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble};
+use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble, WorkerSessions};
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Queue};
+use crate::queue::{ActivityPlan, Connected, Queue};
 
 /// How often the activity is read, unless that would use more than 1/[`SHARE`] of the server's time.
 const EVERY: Duration = Duration::from_secs(3);
@@ -48,6 +49,7 @@ struct Watch {
     ends: Ends,
     runs: RunWatch,
     glimpses: Glimpses,
+    sessions: SessionWatch,
 }
 
 /// What all queues of a batch share.
@@ -161,6 +163,7 @@ impl Watch {
         self.glimpses.plan(sample);
         self.ends.update(sample);
         correct_rates(sample, &self.ends);
+        self.add_ended_sessions(sample);
         doubt_counts(sample, queue.doubtful_states());
         count_blocked(sample);
         match elsewhere.map_err(|e| e.trouble()) {
@@ -181,7 +184,7 @@ impl Watch {
             Ok(plan) => plan,
             // Other sessions can be read, however slow the table is.
             Err(why @ Trouble::Skipped(_)) if sample.ways.is_foreign && !context.is_standby => {
-                let sessions = optional(queue.worker_sessions(session).await.map(Some), at);
+                let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
                 return Activity { attempts: Reading::unknown(why), sessions, ..Activity::default() };
             }
             Err(why) => return Activity { attempts: Reading::unknown(why), ..Activity::default() },
@@ -191,7 +194,9 @@ impl Watch {
         let has_blocked = counts.blocked.as_ref().is_some_and(may_have);
         let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
         let oldest = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
-        let needs_sessions = sample.ways.is_foreign && (oldest >= WAITS || may_have(&counts.running));
+        let has_arrivals = sample.flow.arrived.current().is_some_and(|rate| *rate > 0.0);
+        let needs_sessions = sample.ways.is_foreign
+            && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
         let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
         let (other_states, attempts, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
             queue.other_states(session, &plan),
@@ -222,12 +227,31 @@ impl Watch {
             became_due: optional(became_due, at),
             sessions: match context.is_standby {
                 true => Reading::unknown(standby::only_primary_knows()),
-                false => optional(sessions, at),
+                false => self.follow(sessions, at),
             },
             are_leases_cut: false,
             pace: None,
             seen_ends: None,
             turnover: None,
+        }
+    }
+
+    fn follow(
+        &mut self,
+        answer: Result<Option<Connected>, Error>,
+        at: DateTime<Utc>,
+    ) -> Reading<WorkerSessions> {
+        if let Ok(Some(connected)) = &answer {
+            self.sessions.add(connected, at);
+        }
+        optional(answer.map(|connected| Some(connected?.counts)), at)
+    }
+
+    fn add_ended_sessions(&mut self, sample: &mut Sample) {
+        let activity = &mut sample.activity;
+        let ended = self.sessions.ended_with(activity.pace.as_ref().and_then(|pace| pace.last_progress));
+        if let (Some(sessions), Some(at)) = (activity.sessions.current(), activity.sessions.at()) {
+            activity.sessions = Reading::exact(WorkerSessions { ended, ..*sessions }, at);
         }
     }
 

@@ -28,6 +28,7 @@ mod run;
 mod runner;
 mod runs;
 pub(crate) mod server_figures;
+mod session_watch;
 mod setup;
 mod slow;
 mod standby;

@@ -62,8 +62,25 @@ pub(super) struct PaceWatch {
     since: DateTime<Utc>,
     last_progress: Option<DateTime<Utc>>,
     moves: u64,
-    /// Pauses that no later one has exceeded, so the first is the longest.
-    pauses: VecDeque<(DateTime<Utc>, f64)>,
+    pauses: Longest,
+    /// Since when the oldest ready job has been the same.
+    head_since: Option<DateTime<Utc>>,
+    overtaken: Longest,
+}
+
+/// Times in seconds that no later one has exceeded, so the first is the longest within [`MEMORY`].
+#[derive(Default)]
+struct Longest(VecDeque<(DateTime<Utc>, f64)>);
+
+impl Longest {
+    fn add(&mut self, seconds: f64, at: DateTime<Utc>) {
+        self.0.retain(|(then, earlier)| *earlier > seconds && at - *then < MEMORY);
+        self.0.push_back((at, seconds));
+    }
+
+    fn at(&self, now: DateTime<Utc>) -> Option<f64> {
+        self.0.iter().find(|(then, _)| now - *then < MEMORY).map(|(_, seconds)| *seconds)
+    }
 }
 
 impl PaceWatch {
@@ -80,7 +97,6 @@ impl PaceWatch {
             // Anything may have happened while the table couldn't be read.
             None => (self.since, self.last_progress) = (now.at, None),
         }
-        self.pauses.retain(|(at, _)| now.at - *at < MEMORY);
         self.before = is_read.then_some(now);
         self.with_table(sample)
     }
@@ -93,6 +109,7 @@ impl PaceWatch {
         let least_growth = if has_same_jobs { 0.0 } else { seconds - SAME };
         let head_moved = !now.is_age_bound
             && before.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + least_growth));
+        self.follow_head(before, head_moved);
         let survey = sample.survey.as_ref();
         let is_on_record =
             sample.activity.attempts.current().is_some_and(|all| all.has_successes && all.is_whole);
@@ -115,10 +132,25 @@ impl PaceWatch {
         let pause =
             before.oldest_s.map_or(0.0, |oldest| if began_earlier { oldest } else { oldest.min(quiet) });
         let pause = if head_moved || any_started { pause.ceil() } else { 0.0 };
-        self.pauses.retain(|(_, earlier)| *earlier > pause);
-        self.pauses.push_back((now.at, pause));
+        self.pauses.add(pause, now.at);
         self.last_progress = Some(now.at);
         self.moves += if seconds >= FAR_APART_S { 2 } else { 1 };
+    }
+
+    /// Notes the wait of the oldest job when it starts, if other jobs got done while it was first in line.
+    fn follow_head(&mut self, before: &Moment, has_moved: bool) {
+        let Some(waited) = before.oldest_s else {
+            self.head_since = None;
+            return;
+        };
+        let since = *self.head_since.get_or_insert(before.at);
+        if !has_moved {
+            return;
+        }
+        self.head_since = None;
+        if self.last_progress.is_some_and(|last| (last - since).as_seconds_f64() >= NO_BACKLOG_S) {
+            self.overtaken.add(waited.ceil(), before.at);
+        }
     }
 
     /// Adds what the table itself says.
@@ -133,7 +165,7 @@ impl PaceWatch {
         // In a large table, the newest rows may be far from those that finish.
         let on_record = attempts
             .filter(|attempts| attempts.has_successes && (attempts.is_whole || sample.survey.is_none()));
-        let pause = self.pauses.front().map(|(_, longest)| *longest);
+        let pause = self.pauses.at(sample.taken_at);
         let pause = pause.filter(|longest| self.moves >= MOVES || *longest >= MOVES as f64);
         let pauses = pause.into_iter().chain(on_record.and_then(|attempts| attempts.longest_pause_s));
         Pace {
@@ -144,6 +176,7 @@ impl PaceWatch {
                 .filter(|at| *at <= sample.taken_at + MEMORY)
                 .max(),
             longest_pause_s: pauses.max_by(f64::total_cmp),
+            longest_overtaken_s: self.overtaken.at(sample.taken_at),
             runs: Vec::new(),
         }
     }

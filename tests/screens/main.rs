@@ -20,6 +20,7 @@ mod pictures;
 mod queues;
 mod series;
 mod sizes;
+mod starts;
 mod tracker;
 mod update;
 mod view;

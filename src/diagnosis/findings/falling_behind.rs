@@ -21,6 +21,8 @@ finding! {
 /// The backlog must grow by this share of the jobs that end, and by [`JOBS`] within the span of a rate.
 const SHARE: f64 = 0.1;
 const JOBS: f64 = 5.0;
+/// Fewer ready jobs are no backlog, whatever the rates say.
+const BACKLOG: u64 = 10;
 /// If no job has started or ended for this many seconds, the problem is another one.
 const MOVES_WITHIN_S: f64 = 6.0;
 
@@ -31,7 +33,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let late = facts.lateness();
     let usual = facts.usual_pause().unwrap_or(0.0);
-    if late.seconds.min(facts.oldest_free()) <= facts.patience(late.job_type, Some(usual)) {
+    let patience = facts.patience(late.job_type, Some(usual)).max(facts.poll_patience(late.job_type));
+    let are_few = s.counts.ready.exact_value().is_some_and(|jobs| *jobs < BACKLOG);
+    if late.seconds.min(facts.oldest_free()) <= patience || are_few {
         return Judged::good("no");
     }
     if s.flow.done.is_bound() {
@@ -47,7 +51,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let growth = arrived - ended;
     let moves = done > 0.0 && facts.quiet_s().is_none_or(|quiet| quiet < MOVES_WITHIN_S);
     let grows = moves
-        && facts.trend.ready_growth.is_none_or(|jobs| jobs >= 0.0)
+        && !facts.trend.has_shrunk && !facts.trend.is_burst
         && growth > (SHARE * ended).max(JOBS / Attempts::RATE_SPAN_S);
     if !grows {
         return Judged::good("no");

@@ -134,10 +134,14 @@ fn is_leaderless(facts: Facts<'_>) -> bool {
 /// Whether nothing speaks against a table of heartbeats in which no worker is alive. An older or differently
 /// configured worker may not register.
 fn is_deserted(facts: Facts<'_>, last: Option<&LibraryWorker>) -> bool {
-    let pause = facts
-        .usual_pause()
-        .map_or(0.0, |pause| pause * 2.0)
-        .clamp(MOMENT, facts.lateness().limit_s.max(MOMENT));
+    let usual = facts.usual_pause().unwrap_or(0.0);
+    let mut pause = (usual * 2.0).clamp(MOMENT, facts.lateness().limit_s.max(MOMENT));
+    if let Some(last) = last
+        && usual <= facts.poll_patience(None)
+    {
+        // Its polls explain the pauses, so only work since its death would point to another worker.
+        pause = pause.min(last.silent_s(facts.sample.taken_at) - last.dead_after_s).max(MOMENT);
+    }
     let works =
         facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);
     let has_session =
@@ -164,8 +168,16 @@ pub(in crate::diagnosis) fn why_probably(facts: Facts<'_>) -> Option<String> {
         let is_beating = follows_heartbeat && !lease.is_expired(at);
         is_beating || facts.held_s(lease).zip(longest).is_some_and(|(held, longest)| held < longest)
     });
-    if sessions.workers > 0 || sessions.unclear > 0 || has_beaten || may_be_busy {
+    if sessions.workers > 0 || has_beaten || may_be_busy {
         return None;
+    }
+    if sessions.unclear > 0 {
+        let ended = sessions.ended?;
+        if ended.has_successor || !still.is_proven {
+            return None;
+        }
+        let sessions = counted(ended.sessions, "session");
+        return Some(format!("no job has started for {}, since {sessions} ended", age(still.seconds)));
     }
     Some(match still.is_proven {
         true => {

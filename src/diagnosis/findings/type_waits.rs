@@ -1,6 +1,7 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::finding::StopsClaims;
 use crate::model::{Quality, TypeCount};
 use crate::text::{age, counted};
 
@@ -11,7 +12,7 @@ finding! {
         this type or queue",
     gauge: Gauge::None,
     level: Level::Warn,
-    lasts: Lasts::Fact,
+    lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
@@ -25,6 +26,10 @@ const SKIPPED: f64 = 10.0;
 const SAME: f64 = 1.0;
 /// Other types get done if a job ended within this many seconds.
 const LATELY_S: f64 = 10.0;
+/// A statement within this last share of a standstill wasn't just the end of the last job.
+const AFTER_THE_STOP: f64 = 0.6;
+/// Fewer runs of a type may all be from one turn of a worker that a timer starts.
+const ONE_TURN: u64 = 5;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(backlog) = facts.backlog else {
@@ -36,7 +41,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let types = waiting_types(facts);
     let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of, &types)?)))
     else {
-        return Judged::good("none");
+        return judge_standstill(facts, &types);
     };
     let waited = age(oldest(first));
     let culprit = Culprit::Type(first.job_type.clone());
@@ -49,6 +54,49 @@ fn judge(facts: Facts<'_>) -> Judged {
             .count(first.jobs),
         first.job_type
     ))
+}
+
+/// No type gets done, and the workers don't say what they serve.
+fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
+    let Some(why) = why_probably_unserved(facts) else { return Judged::good("none") };
+    let named: Vec<&str> = types.iter().map(|of| of.job_type.as_str()).filter(|name| !name.is_empty()).collect();
+    let what = match named.as_slice() {
+        [] => facts.sample.queue.clone(),
+        [only] => (*only).to_owned(),
+        [first, second] => format!("{first} and {second}"),
+        [first, others @ ..] => format!("{first} and {} more", others.len()),
+    };
+    Judged { title: Some("probably no worker serves these jobs"), ..Judged::bad(what.clone()) }
+        .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
+        .because(format!("{what}: {} · {why}", facts.waiting()))
+}
+
+/// The evidence that workers are there and idle, and that they leave the due jobs alone.
+fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
+    let still = facts.standstill()?;
+    let sessions = facts.worker_sessions()?;
+    let live = facts.live_library_workers();
+    let is_on_record = live.is_some_and(|live| live.is_empty() || live.iter().any(|worker| worker.queues.is_some()));
+    if !still.is_proven || is_on_record || !facts.reports_no_workers() || facts.at_work().is_some_and(|jobs| jobs > 0) {
+        return None;
+    }
+    let causes = FINDINGS.iter().filter(|finding| finding.stops_claims == StopsClaims::Cause);
+    for cause in causes {
+        if cause.judge(facts).verdict == Verdict::Bad {
+            return None;
+        }
+    }
+    let read_at = facts.sample.activity.sessions.at()?;
+    let idle_s = sessions.last_active.map(|at| (read_at - at).as_seconds_f64());
+    let still_s = still.seconds - (facts.sample.taken_at - read_at).as_seconds_f64();
+    let lately_s = (still_s * AFTER_THE_STOP).min(facts.poll_patience(None).max(LATELY_S));
+    if idle_s.is_some_and(|idle| idle < lately_s) {
+        return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
+    }
+    if sessions.ended.is_some_and(|ended| ended.has_successor) {
+        return Some(format!("no job has started for {}, since new sessions replaced others", age(still.seconds)));
+    }
+    None
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
@@ -92,6 +140,9 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     {
         return None;
     }
+    if may_await_timer(facts, job_type, waited) {
+        return None;
+    }
     // A timer may start the workers of this type. Its jobs have then waited as long before.
     let is_unusual = waited > facts.patience(Some(job_type), longest_wait(facts, job_type).or(Some(0.0)));
     if is_unusual
@@ -112,6 +163,15 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
     (waited > patience && !has_run && are_others_done(facts, waited) && next * SKIPPED < waited)
         .then(|| "other types get done".to_owned())
+}
+
+/// Whether other work goes on, and this type was served just before, too rarely to know its usual wait.
+fn may_await_timer(facts: Facts<'_>, job_type: &str, waited: f64) -> bool {
+    let recorded = facts.sample.activity.attempts.current().and_then(|attempts| attempts.of_type(job_type));
+    recorded.is_some_and(|of| (1..ONE_TURN).contains(&of.runs))
+        && ran_ago(facts, job_type).is_some_and(|ago| ago <= facts.wait_limit(Some(job_type)))
+        && waited <= facts.patience(Some(job_type), None)
+        && are_others_done(facts, waited)
 }
 
 /// Whether any job ran lately, and long after those of the waiting type became due.
@@ -139,7 +199,12 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
 }
 
 fn longest_wait(facts: Facts<'_>, job_type: &str) -> Option<f64> {
-    facts.sample.activity.attempts.current()?.of_type(job_type)?.longest_wait_s
+    let activity = &facts.sample.activity;
+    let recorded = activity.attempts.current().and_then(|attempts| attempts.of_type(job_type)?.longest_wait_s);
+    // What pgwake saw may be of any type. A wait beyond the limit was an incident, and teaches nothing.
+    let usual = facts.shortest_patience(Some(job_type))..=facts.wait_limit(Some(job_type));
+    let seen = activity.pace.as_ref().and_then(|pace| pace.longest_overtaken_s).filter(|wait| usual.contains(wait));
+    recorded.into_iter().chain(seen).max_by(f64::total_cmp)
 }
 
 /// Seconds since a job of this type was last known to run.

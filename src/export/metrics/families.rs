@@ -153,6 +153,8 @@ pub static FAMILIES: &[Family] = &[
         "1 if pgwake didn't get the number or the age of the waiting jobs, so that a quiet alert proves nothing. pgwake check says why."),
     metric("pgwake_health_unknown", QUEUE,
         "1 if pgwake didn't get what shows whether jobs start, succeed or end. It includes pgwake_waiting_unknown."),
+    metric("pgwake_starts_unknown", QUEUE,
+        "1 if jobs wait and none was seen to start within the usual pause. It comes before an alert, and is no reason to page."),
     metric("pgwake_next_scheduled_seconds", QUEUE, "Time until the next scheduled job is due. Missing if none is scheduled.").with_value(|s| flat(&s.next_scheduled)),
     metric("pgwake_arrived_jobs_per_second", QUEUE, "New jobs per second, estimated from the id sequence.").with_value(|s| s.flow.arrived.current().copied()),
     metric("pgwake_done_jobs_per_second", QUEUE, "Finished jobs per second, an estimate.").with_value(|s| s.flow.done.current().copied()),

@@ -207,6 +207,7 @@ fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
     let facts = watch.facts(s);
     page.put_flag("pgwake_waiting_unknown", &[&s.queue], facts.blind_spot().is_some());
     page.put_flag("pgwake_health_unknown", &[&s.queue], facts.health().is_unknown());
+    page.put_flag("pgwake_starts_unknown", &[&s.queue], facts.awaits_a_start());
     for (alert, state) in watch.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);
         if is_of_server && !is_first {

@@ -3,32 +3,23 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use super::activity::whole;
 use crate::model::{LibraryWorker, WorkerSessions};
-use crate::postgres::{Error, Fields, Param, Session, raw_text};
+use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
 use crate::queue::Queue;
 use crate::text::clean;
 
 const MAX_WORKERS: i64 = 1_000;
+const MAX_PIDS: i32 = 200;
 
-/// $1 the profile's pattern for a worker's statement, or null. $2 names of the table and its schema, $3 channels.
-/// A statement is compared as escaped bytes, because its encoding may be another one.
-const SESSIONS: &str = r"
-select count(*) filter (where works or listens), count(*) filter (where listens),
-       count(*) filter (where query ~ '^\s*(<insufficient privilege>|begin|commit|end|rollback|discard all|deallocate \S+)?\s*;?\s*$')
-from (
-  select query,
-         query ~ '^(\s|--[^\n]*\n)*listen'
-           and exists (select from unnest($3::text[]) c where strpos(query, lower(c)) > 0) as listens,
-         application_name like '%/work%' or coalesce(query ~* $1::text,
-           exists (select from unnest($2::text[]) n where strpos(query, lower(n)) > 0)
-           and query !~ '^\s*(with \w+ as \(\s*)?insert|add_job|enqueue|defer_job|\.send') as works
-  from (select application_name, lower(encode({query}, 'escape')) as query
-        from pg_stat_activity
-        where datname = current_database() and pid <> pg_backend_pid() and usesysid is not null
-          and coalesce(backend_type, 'client backend') = 'client backend'
-          and application_name !~ '/(stats|fleet|listen|prune|operator|command)( |$)') a
-) s";
+/// The other sessions of the database at one moment.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Connected {
+    pub counts: WorkerSessions,
+    /// All of them. `None` if there are too many to follow.
+    pub pids: Option<Vec<i32>>,
+    /// Those that are a worker's, or may be.
+    pub candidates: Vec<i32>,
+}
 
 impl Queue {
     /// `None` if the library has no table of heartbeats. Sorted by name.
@@ -49,7 +40,7 @@ impl Queue {
         Ok(Some(workers))
     }
 
-    pub(crate) async fn worker_sessions(&self, session: &Session) -> Result<WorkerSessions, Error> {
+    pub(crate) async fn worker_sessions(&self, session: &Session) -> Result<Connected, Error> {
         let profile = self.profile();
         let pattern = self.inner.library.sessions.as_ref().map(|sessions| sessions.worker.as_str());
         let mut names = vec![profile.table.clone()];
@@ -57,15 +48,23 @@ impl Queue {
             names.push(profile.schema.clone());
         }
         let channels: Vec<&str> = self.channels().collect();
-        let params: [Param<'_>; 3] =
-            [(&pattern, Type::TEXT), (&names, Type::TEXT_ARRAY), (&channels, Type::TEXT_ARRAY)];
-        let row =
-            session.query_one(&SESSIONS.replace("{query}", &raw_text("query", 2048)), &params).await?;
-        Ok(WorkerSessions {
-            workers: whole(&row, 0)?,
-            listeners: whole(&row, 1)?,
-            unclear: whole(&row, 2)?,
-        })
+        let params: [Param<'_>; 4] = [
+            (&pattern, Type::TEXT),
+            (&names, Type::TEXT_ARRAY),
+            (&channels, Type::TEXT_ARRAY),
+            (&MAX_PIDS, Type::INT4),
+        ];
+        let sql = include_str!("sql/worker_sessions.sql").replace("{query}", &raw_text("query", 2048));
+        let row = session.query_one(&sql, &params).await?;
+        let counts = WorkerSessions {
+            workers: column::<i64>(&row, "workers")?.unsigned_abs(),
+            listeners: column::<i64>(&row, "listeners")?.unsigned_abs(),
+            unclear: column::<i64>(&row, "unclear")?.unsigned_abs(),
+            last_active: column(&row, "last_active")?,
+            ended: None,
+        };
+        let candidates: Option<Vec<i32>> = column(&row, "candidates")?;
+        Ok(Connected { counts, pids: column(&row, "pids")?, candidates: candidates.unwrap_or_default() })
     }
 }
 

@@ -34,6 +34,7 @@ pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
 pub(crate) use history::{HistoryPoint, HistoryWatch};
 pub(crate) use lease_summary::LeaseSummary;
+pub(crate) use library_workers::Connected;
 pub(in crate::queue) use lookups::look_up;
 pub use own_workers::{server_now, workers};
 pub(crate) use page_reads::{Bucket, Extent, PageTally};

@@ -1,0 +1,96 @@
+//! Follows which of the workers' sessions come and go. Many libraries end each poll with a COMMIT, so one look can't tell
+//! their sessions from others. But those that end when the work does were probably theirs.
+
+use std::collections::HashMap;
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::model::EndedSessions;
+use crate::queue::Connected;
+
+/// A session lasts if it was seen for this long. That of a web request or of a single poll doesn't.
+const LASTS: TimeDelta = TimeDelta::seconds(4);
+/// Two things that are at most this far apart happened together.
+const TOGETHER: TimeDelta = TimeDelta::seconds(12);
+
+struct Followed {
+    first_seen: DateTime<Utc>,
+    /// Whether the read before didn't have it.
+    was_seen_to_begin: bool,
+}
+
+#[derive(Default)]
+pub(super) struct SessionWatch {
+    last_read: Option<DateTime<Utc>>,
+    /// All sessions of the last read.
+    pids: Vec<i32>,
+    /// Those that may be a worker's, by any read.
+    followed: HashMap<i32, Followed>,
+    /// When each lasting session that has ended was last seen.
+    ends: Vec<DateTime<Utc>>,
+}
+
+impl SessionWatch {
+    pub(super) fn add(&mut self, connected: &Connected, at: DateTime<Utc>) {
+        let Some(pids) = &connected.pids else {
+            *self = Self::default();
+            return;
+        };
+        let before = self.last_read.replace(at);
+        for (_, session) in self.followed.extract_if(|pid, _| !pids.contains(pid)) {
+            if let Some(before) = before
+                && at - before <= TOGETHER
+                && before - session.first_seen >= LASTS
+            {
+                self.ends.push(before);
+            }
+        }
+        for pid in &connected.candidates {
+            let was_seen_to_begin = before.is_some() && !self.pids.contains(pid);
+            self.followed.entry(*pid).or_insert(Followed { first_seen: at, was_seen_to_begin });
+        }
+        self.pids.clone_from(pids);
+    }
+
+    /// The sessions that ended together with the last job. Forgets the others.
+    pub(super) fn ended_with(&mut self, last_job: Option<DateTime<Utc>>) -> Option<EndedSessions> {
+        self.ends.retain(|end| last_job.is_some_and(|last_job| (*end - last_job).abs() <= TOGETHER));
+        let first_end = *self.ends.first()?;
+        let has_successor = self
+            .followed
+            .values()
+            .any(|session| session.was_seen_to_begin && session.first_seen >= first_end - TOGETHER);
+        Some(EndedSessions { sessions: self.ends.len() as u64, has_successor })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The reads are 3 s apart.
+    fn ended(reads: &[&[i32]], last_job_s: i64) -> Option<EndedSessions> {
+        let at = |second: i64| DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+        let mut sessions = SessionWatch::default();
+        for (read, pids) in (0..).zip(reads) {
+            let connected =
+                Connected { pids: Some(pids.to_vec()), candidates: pids.to_vec(), ..Connected::default() };
+            sessions.add(&connected, at(read * 3));
+        }
+        sessions.ended_with(Some(at(last_job_s)))
+    }
+
+    #[test]
+    fn sessions_count_if_they_lasted_and_ended_with_the_work() {
+        let stop: [&[i32]; 4] = [&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], &[1]];
+        assert_eq!(ended(&stop, 7), Some(EndedSessions { sessions: 2, has_successor: false }));
+        assert_eq!(ended(&stop, 60), None, "the work went on without them");
+        assert_eq!(ended(&[&[1, 2], &[1, 3], &[1, 4], &[1]], 7), None, "each had one request");
+    }
+
+    #[test]
+    fn a_session_that_came_just_before_may_be_the_successor() {
+        let deploy: [&[i32]; 4] = [&[1, 2], &[1, 2], &[1, 2, 3], &[1, 3]];
+        assert_eq!(ended(&deploy, 7), Some(EndedSessions { sessions: 1, has_successor: true }));
+    }
+}

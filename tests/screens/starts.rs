@@ -1,0 +1,101 @@
+//! What pgwake says when due jobs don't start, and when their wait is normal.
+
+use chrono::TimeDelta;
+use pgwake::config::Thresholds;
+use pgwake::diagnosis::Tracker;
+use pgwake::diagnosis::headline::Diagnosis;
+use pgwake::model::*;
+
+use crate::fixtures::*;
+
+/// A library's queue in which mails have waited for `waited_s`, and nothing has moved for `quiet_s`.
+fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> Sample {
+    let mut sample = quiet(second);
+    let at = sample.taken_at;
+    sample.ways.is_foreign = true;
+    sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+    sample.counts.ready = Reading::exact(ready, at);
+    sample.vitals.oldest_ready = Reading::exact(Some(waited_s), at);
+    sample.flow.done = Reading::estimate(2.0, at);
+    sample.activity.pace = Some(Pace {
+        known_since: Some(at - TimeDelta::minutes(5)),
+        last_progress: Some(at - TimeDelta::seconds(quiet_s)),
+        longest_pause_s: Some(1.0),
+        ..Pace::default()
+    });
+    sample
+}
+
+fn verdict(sample: &Sample) -> Diagnosis {
+    let mut backlog = Backlog::empty(&sample.queue, sample.taken_at);
+    let edge = *sample.vitals.oldest_ready.current().unwrap();
+    let types = vec![TypeCount { job_type: "mail".to_owned(), jobs: 3, edge, ..TypeCount::default() }];
+    backlog.ready = Reading::exact(ByType { types, ..ByType::default() }, sample.taken_at);
+    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    tracker.set_backlog(backlog);
+    tracker.observe(sample, None);
+    tracker.diagnose(sample)
+}
+
+fn standstill(sessions: WorkerSessions, may_disconnect: bool) -> &'static str {
+    let mut sample = waiting(END, 3, 20.0, 20);
+    sample.ways.may_disconnect = may_disconnect;
+    sample.activity.sessions = Reading::exact(sessions, sample.taken_at);
+    verdict(&sample).name
+}
+
+#[test]
+fn sessions_that_ended_with_the_work_were_probably_the_workers() {
+    let unclear = WorkerSessions { unclear: 1, ..WorkerSessions::default() };
+    let ended = |has_successor| WorkerSessions {
+        ended: Some(EndedSessions { sessions: 4, has_successor }),
+        ..unclear
+    };
+    assert_eq!(standstill(unclear, false), "nothing-starts");
+    assert_eq!(standstill(ended(false), false), "no-worker");
+    assert_eq!(standstill(ended(false), true), "nothing-starts");
+    assert_eq!(standstill(ended(true), false), "type-waits");
+}
+
+#[test]
+fn a_worker_that_asks_and_takes_nothing_serves_other_queues_but_a_frozen_one_does_not() {
+    let active = |ago_s| WorkerSessions {
+        workers: 1,
+        last_active: Some(quiet(END).taken_at - TimeDelta::seconds(ago_s)),
+        ..WorkerSessions::default()
+    };
+    assert_eq!(standstill(active(1), false), "type-waits");
+    assert_eq!(standstill(active(19), false), "nothing-starts");
+}
+
+#[test]
+fn a_queue_stops_being_healthy_after_its_usual_pause_whatever_the_rate_still_says() {
+    assert_eq!(verdict(&waiting(END, 3, 6.0, 1)).name, "healthy");
+    assert_eq!(verdict(&waiting(END, 3, 6.0, 6)).name, "waiting");
+}
+
+#[test]
+fn a_type_may_wait_as_long_as_before_unless_that_was_an_incident() {
+    for (before, name) in [(None, "type-waits"), (Some(28.0), "healthy"), (Some(600.0), "type-waits")] {
+        let mut sample = waiting(END, 3, 30.0, 1);
+        sample.activity.pace.as_mut().unwrap().longest_overtaken_s = before;
+        assert_eq!(verdict(&sample).name, name, "{before:?}");
+    }
+}
+
+#[test]
+fn one_burst_is_not_falling_behind() {
+    let after = |ready: fn(u64) -> u64| {
+        let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+        let mut name = "";
+        for second in 0..15 {
+            let mut sample = waiting(second, ready(second), 12.0, 0);
+            sample.flow.arrived = Reading::estimate(8.0, sample.taken_at);
+            tracker.observe(&sample, None);
+            name = tracker.diagnose(&sample).name;
+        }
+        name
+    };
+    assert_eq!(after(|second| 6 * second), "falling-behind");
+    assert_eq!(after(|second| if second < 10 { 2 } else { 100 - 2 * second }), "healthy");
+}
