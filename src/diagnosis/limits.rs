@@ -99,7 +99,15 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn usual_run(&self, job_type: &str) -> Option<f64> {
-        self.longest_run(job_type).and_then(|(seconds, is_usual)| is_usual.then_some(seconds))
+        if let Some((seconds, true)) = self.longest_run(job_type) {
+            return Some(seconds);
+        }
+        // Where finished jobs have no start, none has run for longer than from its due time to its end.
+        let recorded = self.sample.activity.attempts.value()?.of_type(job_type)?;
+        if recorded.runs > 0 || recorded.outcomes.last_minute.succeeded < RECORDED_RUNS {
+            return None;
+        }
+        recorded.longest_wait_s.filter(|seconds| *seconds > 0.0)
     }
 
     /// Whether enough jobs of any type have ended to show that jobs do end here.

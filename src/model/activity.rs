@@ -155,7 +155,7 @@ pub struct TypeOutcomes {
     /// Successes whose start and end are known. A failure may be a lease that expired or was released.
     pub runs: u64,
     pub longest_run_s: Option<f64>,
-    /// The longest time from due to start.
+    /// The longest time from due to start, or to the end where the table has no start.
     pub longest_wait_s: Option<f64>,
 }
 

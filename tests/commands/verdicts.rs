@@ -240,6 +240,13 @@ async fn a_cut_list_of_leases_does_not_show_that_none_is_stuck() {
 }
 
 #[tokio::test]
+async fn finished_jobs_without_a_start_still_show_how_long_a_run_takes_at_most() {
+    let held = "update rows set started = null;
+                insert into rows (state, started, tries, worker) values ('doing', '4 min', 1, 'w1');";
+    Scene::new(&[ALIVE, STEADY, held]).await.expect("job-runs-long", "mail usually takes up to 0.1s");
+}
+
+#[tokio::test]
 async fn blocked_jobs_name_the_job_in_the_way() {
     let jobs = "insert into rows (state, started, worker, key) values ('doing', '3 min 5 s', 'w2', 'crm');
                 insert into rows (due, key) select '40 s', 'crm' from generate_series(1, 3);
