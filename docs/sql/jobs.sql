@@ -71,7 +71,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          bool_or(error is not null),
          count(started - ago) filter (where outcome = 'succeeded'),
          max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - started) filter (where not waits)
+         max(due - coalesce(started, ago)) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
   limit $2
@@ -150,7 +150,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          bool_or(error is not null),
          count(started - ago) filter (where outcome = 'succeeded'),
          max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - started) filter (where not waits)
+         max(due - coalesce(started, ago)) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
   limit $2

@@ -73,7 +73,7 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
          bool_or(error is not null),
          count(started - ago) filter (where outcome = 'succeeded'),
          max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - started) filter (where not waits)
+         max(due - coalesce(started, ago)) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
   limit $2
@@ -169,7 +169,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          bool_or(error is not null),
          count(started - ago) filter (where outcome = 'succeeded'),
          max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - started) filter (where not waits)
+         max(due - coalesce(started, ago)) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
   limit $2
@@ -271,7 +271,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          bool_or(error is not null),
          count(started - ago) filter (where outcome = 'succeeded'),
          max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - started) filter (where not waits)
+         max(due - coalesce(started, ago)) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
   limit $2
@@ -356,7 +356,7 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
          bool_or(error is not null),
          count(started - ago) filter (where outcome = 'succeeded'),
          max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - started) filter (where not waits)
+         max(due - coalesce(started, ago)) filter (where not waits)
   from ended group by kind
   order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
   limit $2
