@@ -297,7 +297,7 @@ pub struct WorkerSessions {
     pub listeners: u64,
     /// Their last statement is hidden from this role, or says nothing, as COMMIT does.
     pub unclear: u64,
-    /// When one of them last began a worker's statement that has ended since.
+    /// When one of them last began a worker's statement, unless that waits for a lock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_active: Option<DateTime<Utc>>,
     #[serde(skip_serializing_if = "Option::is_none")]

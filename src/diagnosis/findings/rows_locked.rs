@@ -18,6 +18,9 @@ finding! {
     may_be_lockout: false,
 }
 
+/// Among this few due jobs, the share of the locked ones changes with each job that arrives.
+const FEW: u64 = 10;
+
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.locked_rows;
     let Some(rows) = reading.current() else {
@@ -28,7 +31,7 @@ fn judge(facts: Facts<'_>) -> Judged {
             _ => Judged::unread(reading),
         };
     };
-    let Some(locker) = rows.stuck_by() else { return Judged::good("none") };
+    let Some(locker) = main_locker(facts, rows) else { return Judged::good("none") };
     if rows.by.iter().all(|locker| is_at_work(facts, locker)) {
         return Judged::good("probably by workers");
     }
@@ -42,11 +45,23 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(name).blaming(Culprit::of_locker(locker.pid, locker.prepared.as_ref())).because(text)
 }
 
-/// Where a table has no running state, a worker holds a job by its row lock. That's normal for a while, if other jobs get done.
+fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {
+    if rows.seen > FEW || !holds_by_lock(facts) {
+        return rows.stuck_by();
+    }
+    let too_long = rows.by.iter().find(|locker| locker.seconds.is_some_and(|held_s| held_s > facts.lock_limit(held_s)));
+    rows.stuck_by().or(too_long)
+}
+
+/// Where a table has no running state, a worker holds a job by its row lock.
+fn holds_by_lock(facts: Facts<'_>) -> bool {
+    matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
+}
+
+/// A worker's row lock is normal for a while, if other jobs get done.
 fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
-    let holds_by_lock = matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)));
     let others_end = facts.quiet_s().is_some_and(|quiet| quiet <= facts.shortest_patience(None));
-    if !holds_by_lock || !others_end || locker.prepared.is_some() {
+    if !holds_by_lock(facts) || !others_end || locker.prepared.is_some() {
         return false;
     }
     let held_s = locker.seconds.unwrap_or(facts.oldest());
@@ -54,5 +69,5 @@ fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    clues.ago(clues.facts.sample.evidence.locked_rows.current()?.stuck_by()?.seconds?)
+    clues.ago(main_locker(clues.facts, clues.facts.sample.evidence.locked_rows.current()?)?.seconds?)
 }

@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::finding::StopsClaims;
-use crate::model::{Quality, TypeCount};
+use crate::model::{LibraryWorker, Quality, TypeCount};
 use crate::text::{age, counted};
 
 finding! {
@@ -75,8 +75,13 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
 fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
     let still = facts.standstill()?;
     let sessions = facts.worker_sessions()?;
-    let live = facts.live_library_workers();
-    let is_on_record = live.is_some_and(|live| live.is_empty() || live.iter().any(|worker| worker.queues.is_some()));
+    // The row of a worker that has stopped may count as alive for a while.
+    let says_it_serves = |worker: &&LibraryWorker| {
+        worker.queues.is_some()
+            && worker.silent_s(facts.sample.taken_at) < still.seconds
+            && facts.ready_types().any(|of| worker.serves(&of.job_type))
+    };
+    let is_on_record = facts.live_library_workers().is_some_and(|live| live.is_empty() || live.iter().any(says_it_serves));
     if !still.is_proven || is_on_record || !facts.reports_no_workers() || facts.at_work().is_some_and(|jobs| jobs > 0) {
         return None;
     }
@@ -151,6 +156,10 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     {
         return Some(why);
     }
+    // In a large backlog, the jobs that were seen to leave may be of this very type.
+    if facts.sample.survey.is_some() && !has_other_run(facts, job_type) {
+        return None;
+    }
     let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
     let has_run = ran_ago(facts, job_type).is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
@@ -172,6 +181,13 @@ fn may_await_timer(facts: Facts<'_>, job_type: &str, waited: f64) -> bool {
         && ran_ago(facts, job_type).is_some_and(|ago| ago <= facts.wait_limit(Some(job_type)))
         && waited <= facts.patience(Some(job_type), None)
         && are_others_done(facts, waited)
+}
+
+fn has_other_run(facts: Facts<'_>, job_type: &str) -> bool {
+    let activity = &facts.sample.activity;
+    let mut recorded = activity.attempts.current().into_iter().flat_map(|attempts| &attempts.types);
+    let mut seen = activity.pace.iter().flat_map(|pace| &pace.runs);
+    recorded.any(|of| of.job_type != job_type) || seen.any(|runs| runs.job_type != job_type)
 }
 
 /// Whether any job ran lately, and long after those of the waiting type became due.
