@@ -325,12 +325,12 @@ pub const KEYS: &[Binding] = &[
         "show the last seconds again, ten times slower",
     ),
     everywhere(Action::Alerts, &[Key::Char('!')], HELP_ONLY, "show alerts and their runbooks"),
-    binding(Action::Faults, Scope::Demo, &[Key::Char('F')], ("break it", 3), "break something (demo only)"),
+    binding(Action::Faults, Scope::Demo, &[Key::Char('F')], ("break it", 1), "break something (demo only)"),
     binding(
         Action::Lessons,
         Scope::Demo,
         &[Key::Char('L')],
-        ("show me", 5),
+        ("show me", 1),
         "lessons that show how wake-ups behave (demo only)",
     ),
     binding(

@@ -39,6 +39,10 @@ pub struct Ways {
     /// The actions that the profile doesn't offer.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<JobAction>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_pause: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_wake_up: bool,
     /// The limits that the user has set for this queue and its types.
     pub limits: Vec<Limits>,
 }

@@ -1,4 +1,4 @@
-//! The lines at the top of every screen: status line, tabs and headline.
+//! The lines at the top of every screen: status line and headline.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 
 use super::paint::{self, Piece, level_symbol, pieces_width, shorten_middle};
-use super::state::{Msg, Playing, QueueState, Screen, VerdictText};
+use super::state::{Playing, QueueState, VerdictText};
 use super::widgets::reading::whole_seconds;
 use super::{Role, Ui};
-use crate::config::keys::{Action, Binding};
+use crate::config::keys::Action;
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Level, is_server_wide};
 use crate::model::{Embedded, ListenState, Role as ServerRole, Server};
@@ -84,15 +84,15 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
     if let Some(queue) = app.queue() {
         let of = app.world().queues.len();
         let mut pieces = vec![ui.piece(queue.name.clone(), Role::Accent)];
-        if of > 1 {
-            let at = app.world().queues.iter().position(|q| q.name == queue.name).unwrap_or(0) + 1;
-            pieces.push(ui.piece(format!(" {at}/{of}"), Role::Dim));
-        }
         if app.facts().is_some_and(|facts| facts.is_guessed) {
             let text = if room >= 110 { " (guessed, watching only)" } else { " (guessed)" };
             pieces.push(ui.piece(text, Role::Warn));
         }
         out.push(part(1, false, pieces));
+        if of > 1 {
+            let at = app.world().queues.iter().position(|q| q.name == queue.name).unwrap_or(0) + 1;
+            out.push(part(5, false, vec![ui.piece(format!("queue {at} of {of}"), Role::Dim)]));
+        }
     }
     if let Some(server) = &app.live().server {
         if server.unlisted > 0 {
@@ -246,62 +246,6 @@ fn sample_age(ui: Ui<'_>) -> Option<Piece> {
     } else {
         ui.piece(format!("sampled {}", ago(age)), Role::Dim)
     })
-}
-
-/// Draws the tabs. For each problem, the first screen that its runbook points to gets a mark.
-pub(super) fn draw_tabs(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let problems = ui.app.problems(ui.now);
-    let level = |screen| {
-        let of_screen =
-            problems.iter().filter(|(f, _)| f.actions().find_map(Action::screen) == Some(screen));
-        of_screen.map(|(finding, _)| finding.level).max()
-    };
-    let bindings = || ui.app.keys().iter().filter_map(|b| Some((b, b.action.screen()?)));
-    let tab = |(binding, screen): (&Binding, Screen), has_name: bool| {
-        let key = binding.keys.first().map(ToString::to_string).unwrap_or_default();
-        let mark = level(screen);
-        let name =
-            if has_name || ui.app.shows(screen) { format!(" {}", screen.title()) } else { String::new() };
-        let mut tab = vec![ui.piece(format!(" {key}"), Role::Key), ui.piece(name, Role::Text)];
-        tab.extend(mark.map(|level| ui.piece(format!(" {}", level_symbol(level)), Role::for_level(level))));
-        tab.push(ui.piece(" ", Role::Text));
-        tab
-    };
-    let mut tabs: Vec<Vec<Piece>> = bindings().map(|b| tab(b, true)).collect();
-    if tabs.iter().map(|t| pieces_width(t)).sum::<usize>() > usize::from(area.width) {
-        tabs = bindings().map(|b| tab(b, false)).collect();
-    }
-    let mut x = area.x;
-    for (tab, (binding, screen)) in tabs.iter().zip(bindings()) {
-        let area = Rect { x, width: pieces_width(tab) as u16, ..area };
-        x = paint::draw_line(buf, x, area.y, area.width, tab);
-        if ui.app.shows(screen) {
-            buf.set_style(area, ui.style(Role::Selection));
-        }
-        if let Some(key) = binding.keys.first() {
-            ui.zones.borrow_mut().add(area, Msg::Key(*key));
-        }
-    }
-    draw_tab_of_queues(ui, buf, Rect { x, width: area.right().saturating_sub(x), ..area });
-}
-
-/// Draws the tab of the table of all queues, if there is such a table and the tab fits.
-fn draw_tab_of_queues(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let app = ui.app;
-    let key = app.keys().binding(Action::Queues).and_then(|binding| binding.keys.first());
-    let is_useful = app.world().queues.len() > 1 || app.is_in_fleet() || app.board().is_some();
-    let Some(key) = key.filter(|_| is_useful) else { return };
-    let name = if app.is_in_fleet() { " Fleet " } else { " Queues " };
-    let tab = [ui.piece(format!(" {key}"), Role::Key), ui.piece(name, Role::Text)];
-    let width = pieces_width(&tab) as u16;
-    if width > area.width {
-        return;
-    }
-    paint::draw_line(buf, area.x, area.y, width, &tab);
-    if app.board().is_some() {
-        buf.set_style(Rect { width, ..area }, ui.style(Role::Selection));
-    }
-    ui.zones.borrow_mut().add(Rect { width, ..area }, Msg::Key(*key));
 }
 
 /// Names the worst problem of the other queues, and returns whether there is one.

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Aim, Msg, Screen, aim_of, can_work_here, start_operation};
+use super::state::{Aim, Msg, Screen, WorkerSetup, aim_of, can_work_here, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Scope};
@@ -13,6 +13,11 @@ use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Finding, Judged, find};
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
+
+pub(super) const PAYLOAD_SEARCH: &str = "field=value searches payloads";
+
+/// More keys in one line aren't read. The help and the command palette have the rest.
+const MOST_HINTS: usize = 9;
 
 struct Hint<'a> {
     binding: &'a Binding,
@@ -31,7 +36,7 @@ impl Hint<'_> {
 /// Draws `pieces`, followed by as many hints as fit. Clicking a hint presses its key.
 fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, mut hints: Vec<Hint<'_>>) {
     let room = usize::from(area.width).saturating_sub(paint::pieces_width(&pieces));
-    while hints.iter().map(Hint::cells).sum::<usize>() > room {
+    while hints.len() > MOST_HINTS || hints.iter().map(Hint::cells).sum::<usize>() > room {
         let Some(at) = (0..hints.len()).max_by_key(|i| (hints[*i].rank, *i)) else { break };
         hints.remove(at);
     }
@@ -163,6 +168,11 @@ fn is_refused(sample: &Sample, action: Action) -> bool {
         Action::Job(action) => ways.refused.contains(&action),
         Action::ReleaseExpired => ways.lacks_lease_ends || ways.refused.contains(&JobAction::Release),
         Action::RetryAll => ways.refused.contains(&JobAction::Retry),
+        Action::Pause => {
+            ways.refuses_pause
+                && sample.pauses.value().into_iter().flatten().all(|pause| pause.is_read_only)
+        }
+        Action::Wake => ways.refuses_wake_up,
         _ => false,
     }
 }
@@ -181,8 +191,8 @@ fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
     }
 }
 
-/// Whether the footer shows the key.
-fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
+/// Whether the key is of use now: on this queue, this screen and this row.
+pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
     let app = ui.app;
     let is_useful = match binding.action {
         action if !app.allows(action) => false,
@@ -199,7 +209,10 @@ fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         }
         // The line below the verdict has it when it matters.
         Action::Table => false,
-        Action::Worker => app.live().worker.is_on() || can_work_here(app),
+        Action::Worker => {
+            let has_handler = matches!(app.setup().worker, WorkerSetup::Available { .. });
+            app.live().worker.is_on() || has_handler && can_work_here(app)
+        }
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),
         Action::ReleaseExpired => {
@@ -259,6 +272,9 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         let mut pieces = vec![ui.piece(" /", Role::Key), ui.piece(format!("{filter}▏  "), Role::Accent)];
         let enter = if ui.app.would_search() { "search all jobs" } else { "keep" };
         pieces.extend(key_hints(ui, &[("Enter", enter), ("Esc", "show all")]));
+        if ui.app.can_search() {
+            pieces.push(ui.piece(PAYLOAD_SEARCH, Role::Dim));
+        }
         paint::draw_line(buf, area.x, area.y, area.width, &pieces);
         return;
     }

@@ -8,6 +8,7 @@ mod panes;
 mod screens;
 pub mod screenshot;
 pub mod state;
+mod tabs;
 pub mod terminal;
 mod theme;
 mod widgets;
@@ -89,7 +90,7 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         return screens::queues::draw(ui, buf, below(1), board);
     }
     frame::draw_status(ui, buf, row(0));
-    frame::draw_tabs(ui, buf, row(1));
+    tabs::draw(ui, buf, row(1));
     if let Some(board) = ui.app.board() {
         return screens::queues::draw(ui, buf, below(2), board);
     }

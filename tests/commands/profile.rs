@@ -332,7 +332,9 @@ async fn many_queues_give_a_list_to_pick_from() {
     });
     screen.press("\u{1b}[B");
     screen.press("\r");
-    screen.wait("the second is shown", |t| t.contains("pgmq:orders 2/3") && !t.contains("Find a command"));
+    screen.wait("the second is shown", |t| {
+        t.contains("pgmq:orders  queue 2 of 3") && !t.contains("Find a command")
+    });
     screen.press("p");
     screen.wait("the list again", |t| t.contains("▶ queue pgmq:orders"));
     screen.press("\u{1b}");

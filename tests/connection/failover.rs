@@ -144,7 +144,7 @@ async fn a_queue_that_is_missing_at_reconnect_is_found_when_it_returns() {
     let admin = db.connect().await;
     run(&admin, "select pgwake.enqueue('mail', '{}')").await;
     let mut screen = Screen::start(&[db.conninfo()], &[], (160, 40));
-    screen.wait("two queues", |t| t.contains("jobs 1/2") && t.contains("no worker alive"));
+    screen.wait("two queues", |t| t.contains("jobs  queue 1 of 2") && t.contains("no worker alive"));
     run(&admin, "alter table pgwake.jobs rename to away").await;
     let ours = "select pg_terminate_backend(pid) from pg_stat_activity
                 where datname = current_database() and application_name like 'pgwake/%'";

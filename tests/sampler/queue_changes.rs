@@ -66,7 +66,7 @@ async fn the_dashboard_follows_a_queue_that_a_second_schema_renames() {
     let top = |text: &str| text.lines().next().unwrap_or_default().to_owned();
     screen.wait("one queue", |t| top(t).contains(" river "));
     sql(&client, &format!("create schema a; set search_path = a; {}", fixture("river"))).await;
-    screen.wait("the same table", |t| top(t).contains("river:public 2/2"));
+    screen.wait("the same table", |t| top(t).contains("river:public  queue 2 of 2"));
     screen.wait_for("river is now called river:public");
     sql(&client, "drop schema a cascade").await;
     screen.wait("one queue again", |t| top(t).contains(" river ") && !top(t).contains("/2"));

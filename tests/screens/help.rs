@@ -92,3 +92,35 @@ fn the_palette_finds_every_action_and_shows_its_key() {
         assert!(row.contains(&b.keys_text()), "{name} without {}: {row}", b.keys_text());
     }
 }
+
+#[test]
+fn keys_that_the_queue_refuses_are_neither_in_the_footer_nor_first_in_the_help() {
+    for is_refused in [false, true] {
+        let mut app = busy();
+        let mut sample = app.sample().unwrap().clone();
+        sample.ways.refuses_pause = is_refused;
+        sample.ways.refuses_wake_up = is_refused;
+        send(&mut app, END as f64, pgwake::model::Event::Sample(Box::new(sample)));
+        press(&mut app, Key::Char('2'));
+        assert_eq!(rows(&app, 200, 60)[59].contains("z pause"), !is_refused);
+        press(&mut app, Key::Char('?'));
+        let help = rows(&app, 200, 60).join("\n");
+        let (first, _) = help.split_once("Other keys").unwrap();
+        assert_eq!([first.contains("│ z  "), first.contains("│ n  ")], [!is_refused; 2], "{help}");
+    }
+}
+
+#[test]
+fn tabs_keep_their_names_and_places_when_trouble_comes() {
+    let calm = rows(&calm(), 80, 24).remove(1);
+    let troubled = rows(&busy(), 80, 24).remove(1);
+    assert!(calm.contains("7 Events") && calm != troubled, "{troubled}");
+    assert_eq!(troubled.replace(['▲', '✖'], " "), calm);
+}
+
+#[test]
+fn the_prompt_says_how_to_search_payloads() {
+    let mut app = busy();
+    press(&mut app, Key::Char('/'));
+    assert!(rows(&app, 80, 24)[23].contains("field=value searches payloads"));
+}

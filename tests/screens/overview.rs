@@ -41,9 +41,9 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     press(&mut app, Key::Char('5'));
     let there = rows(&app, 120, END as f64);
     assert!(there[3].trim_start().starts_with("K end session"), "{}", there[3]);
-    // In a narrow terminal, only the current tab shows its name.
+    // In a narrow terminal, the names are short.
     let narrow = &rows(&locked(), 60, END as f64)[1];
-    assert!(narrow.contains("1 Overview  2  3  4  5 ✖"), "{narrow}");
+    assert!(narrow.contains("1 Home  2 Jobs  3 Leases  4 Work  5 Sess✖"), "{narrow}");
 }
 
 #[test]

@@ -296,9 +296,9 @@ impl EventLoop<'_> {
     async fn carry_out_own_intents(&mut self, guard: &mut Guard, signals: &mut Signals) -> io::Result<()> {
         for intent in std::mem::take(&mut self.own_intents) {
             match intent {
-                Intent::Copy(text) => guard.copy(&text)?,
+                Intent::Copy(text) => self.copy(guard, &text)?,
                 Intent::Report(text) => {
-                    guard.copy(&text)?;
+                    self.copy(guard, &text)?;
                     self.add_event(keepsakes::save_report(&text));
                 }
                 Intent::SaveRecording => self.save_recording(),
@@ -313,6 +313,15 @@ impl EventLoop<'_> {
                 Intent::Suspend => self.suspend(guard, signals).await?,
                 _ => {}
             }
+        }
+        Ok(())
+    }
+
+    fn copy(&mut self, guard: &mut Guard, text: &str) -> io::Result<()> {
+        guard.copy(text)?;
+        if let Some(advice) = crate::tui::terminal::copy_through_tmux(text) {
+            let now = self.now();
+            state::notice(self.app, advice, now);
         }
         Ok(())
     }

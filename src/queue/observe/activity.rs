@@ -49,6 +49,8 @@ impl Queue {
             lacks_due_times: self.lacks_due_times(),
             may_disconnect: is_foreign && !library.keeps_connection,
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
+            refuses_pause: self.pauses_table().is_none() || self.pause_refusal(true).is_some(),
+            refuses_wake_up: self.wake_refusal().is_some(),
             limits: Vec::new(),
         }
     }

@@ -282,7 +282,8 @@ fn draw_jobs(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
         title.push(ui.piece(format!(" · {all} {searched}"), Role::Dim));
         let old = ui.now.mono.saturating_sub(*at).as_secs_f64();
         title.push(ui.piece(format!(" · read {}", ago(old)), Role::Dim));
-        empty = empty_list(Some(&answer.jobs), &format!("no job matches {searched}"));
+        let hint = crate::tui::hints::PAYLOAD_SEARCH;
+        empty = empty_list(Some(&answer.jobs), &format!("no job matches · {hint} · looked {searched}"));
     }
     title.push(ui.piece(" · Esc back", Role::Dim));
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);

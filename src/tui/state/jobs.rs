@@ -46,8 +46,12 @@ impl App {
         let is_other_id = self.list() == List::Jobs
             && text.parse::<u64>().is_ok()
             && !self.jobs().iter().any(|job| job.id.contains(text));
-        let is_about_jobs = !matches!(self.list(), List::Sessions | List::Events | List::Queues);
-        is_about_jobs && !text.is_empty() && (table.order.is_empty() || is_other_id)
+        self.can_search() && !text.is_empty() && (table.order.is_empty() || is_other_id)
+    }
+
+    /// Whether a filter on this list can become a search of the table.
+    pub(crate) fn can_search(&self) -> bool {
+        !matches!(self.list(), List::Sessions | List::Events | List::Queues)
     }
 }
 

@@ -372,7 +372,7 @@ impl App {
     }
 }
 
-pub(super) fn notice(app: &mut App, text: impl Into<String>, now: Now) {
+pub(crate) fn notice(app: &mut App, text: impl Into<String>, now: Now) {
     app.notice = Some((text.into(), now.mono));
 }
 

@@ -4,11 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
-use super::{alerts, details, operation, session, table_reading, worker};
+use super::{alerts, details, help, operation, session, table_reading, worker};
 use crate::diagnosis::FINDINGS;
 use crate::model::Intent;
 use crate::text::{fit, width};
-use crate::tui::state::Screen;
 use crate::tui::state::dialog::{Choice, Dialog, MENU_KEYS};
 use crate::tui::{Role, Ui, panes};
 
@@ -22,7 +21,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
                 Some(_) => "Keys in the table of all queues".to_owned(),
                 None => format!("Keys on the {} screen", ui.app.screen().title()),
             };
-            (title, help_rows(ui, *top, cells, room), Role::Focus)
+            (title, help::rows(ui, *top, cells, room), Role::Focus)
         }
         Dialog::Palette(palette) => return super::command_palette::draw(ui, buf, area, palette),
         Dialog::Details { top } => {
@@ -103,66 +102,4 @@ fn menu_rows(ui: Ui<'_>, list: &[Choice], at: usize, cells: usize, room: usize) 
     let range = if last > '9' { format!("1-9 a-{last}") } else { format!("1-{last}") };
     rows.push(key_hints(ui, &[(&range, "run it"), ("Enter", "run the selected one"), ("Esc", "back")]));
     rows
-}
-
-fn help_rows(ui: Ui<'_>, top: usize, cells: usize, room: usize) -> Rows {
-    let mut rows = Rows::new();
-    push_wrapped(ui, &mut rows, describe_screen(ui), Role::Dim, cells.min(72));
-    rows.push(Vec::new());
-    let mut push = |name: &str, role: Role, meaning: &str| {
-        rows.push(vec![ui.piece(format!("{} ", fit(name, 11)), role), ui.piece(meaning, Role::Text)]);
-    };
-    let bound = ui.app.keys().iter().filter(|b| !b.keys.is_empty());
-    for b in bound.filter(|b| ui.app.offers(b.scope) && ui.app.allows(b.action)) {
-        push(&b.keys_text(), Role::Key, b.help);
-    }
-    push("", Role::Text, "");
-    for (mark, role, meaning) in [
-        ("✔", Role::Ok, "healthy"),
-        ("▲", Role::Warn, "needs attention"),
-        ("✖", Role::Critical, "broken or expired"),
-        ("?", Role::Unknown, "not known, also shown as —"),
-        ("≥", Role::Text, "at least: counting stopped there"),
-        ("~", Role::Text, "an estimate"),
-    ] {
-        push(mark, role, meaning);
-    }
-    scroll(ui, rows, top, room, key_hints(ui, &[("j k", "scroll"), ("Esc", "back")]))
-}
-
-/// The purpose of the current screen, and what Enter does there.
-fn describe_screen(ui: Ui<'_>) -> &'static str {
-    match ui.app.screen() {
-        _ if ui.app.board().is_some() => {
-            "All queues, worst first. \"age\" is the time since the numbers were read. Rows keep their places for \
-             15 s after a key. Enter opens a queue's dashboard, and Esc returns from there."
-        }
-        Screen::Overview => {
-            "Is work getting done, and if not, why? It shows the most important parts of the other screens. Enter opens the \
-             selected row."
-        }
-        Screen::Jobs if ui.app.jobs_view().is_some() => {
-            "Jobs as they were when the list was read. Enter opens a job. Its payload stays hidden until you press the \
-             key for it."
-        }
-        Screen::Jobs => {
-            "Jobs by type, read every 2 s, and why jobs failed, every 15 s. ≥ marks a count that stopped early. Enter lists the \
-             jobs. To search, type / and an id, a type, an error, a state, or field=value for the payload."
-        }
-        Screen::Leases => "All leases, earliest expiry first. Enter opens the job, r releases its lease.",
-        Screen::Workers => {
-            "Workers that report, and others known only by their leases. Dead workers with jobs come first. \
-             A throttled worker waits because the server is busy. Enter opens a worker."
-        }
-        Screen::Sessions => {
-            "Sessions that block the queue or might: blocked sessions are listed below their blocker. Also long and \
-             idle transactions, listeners, old snapshots, prepared transactions and replication slots. Enter opens \
-             a session."
-        }
-        Screen::WakeUps => {
-            "How a wake-up (NOTIFY) leads to work. All workers hear it, wait a moment for more, and look for jobs. One \
-             gets the job, the others find nothing. Without a wake-up, a timer finds it later. Enter opens the job."
-        }
-        Screen::Events => "What happened, newest first. Enter shows an event in full.",
-    }
 }

@@ -8,6 +8,7 @@ pub(super) mod dialog;
 pub(super) mod flow;
 pub(super) mod grid;
 pub(super) mod guide;
+mod help;
 pub(super) mod lease;
 pub(super) mod operation;
 pub(super) mod reading;
