@@ -28,7 +28,7 @@ const KEYS: [(&str, &str, Wanted); 15] = [
     ("?", "the help", |t| t.contains("Keys on the")),
     ("\x1b", "no help", |t| !t.contains("Keys on the")),
     ("2", "the backlog", |t| t.contains("Jobs by type")),
-    ("1", "the overview", |t| t.contains("Waiting jobs")),
+    ("1", "the overview", |t| t.contains("Oldest ready")),
 ];
 
 /// The index of the selected row.

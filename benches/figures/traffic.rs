@@ -36,7 +36,7 @@ pub async fn all() {
         let mut running = Running::start(&[&conninfo(relay, role, database)]);
         running.wait("a verdict", |text| text.contains("sampled"));
         // Many queues begin with a list to choose from.
-        running.press("\x1b", "the Overview", |text| text.contains("Waiting jobs"));
+        running.press("\x1b", "the Overview", |text| text.contains("Oldest ready"));
         dashboards.push(running);
     }
     sleep(START).await;

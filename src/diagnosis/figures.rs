@@ -105,7 +105,7 @@ pub const FIGURES: &[Figure] = &[
     figure!(CLAIM_SUCCESS, "claim success", Percent, |s| s.vitals.claim_success.map(|share| share.map(|share| share * 100.0)), no_limits)
         .formerly("claim_success"),
     figure!(CLAIM_P99, "claim p99", Milliseconds, |s| s.vitals.claim_p99_ms.clone(), |t| (Some(Range::up_to(t.claim_p99_ms)), None)),
-    figure!(RECOVERY, "recovery p95", Seconds, |s| s.vitals.recovery_p95.clone(), |t| tenfold(t.recovery_p95_s))
+    figure!(RECOVERY, "recovery time", Seconds, |s| s.vitals.recovery_p95.clone(), |t| tenfold(t.recovery_p95_s))
         .formerly("recovery_p95"),
     figure!("notify_waiters", "waiting commits", Count, |s| s.notify_lock.map(|l| Some(l.waiters as f64)), no_limits)
         .of_server(),

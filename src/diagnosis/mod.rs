@@ -3,6 +3,7 @@
 mod alerts;
 mod blind_spot;
 pub mod check;
+mod claimed;
 mod connections;
 mod culprit;
 mod facts;
@@ -14,6 +15,7 @@ pub(crate) mod fleet_check;
 mod forecast;
 pub mod headline;
 mod health;
+pub(crate) mod lease_counts;
 mod limits;
 mod listeners;
 mod memo;
@@ -43,8 +45,8 @@ pub use fleet::{Fleet, FleetView};
 pub(crate) use memo::Memo;
 pub use range::Range;
 pub use since::Since;
-pub(crate) use watch::WorkerTotals;
 pub use watch::{QueueWatch, Watch};
+pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 
 /// The earlier name of [`Watch`].
 pub type Tracker = Watch;

@@ -4,9 +4,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::claimed::{ClaimParts, RunningJobs};
 use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
 
-/// Number of points to keep: an hour at one sample per second, about 500 kB.
+/// Number of points to keep: an hour at one sample per second, about 700 kB.
 const KEEP: usize = 3600;
 
 /// Rates are averages over this time.
@@ -28,6 +29,12 @@ pub enum Curve {
     OldestReady,
     WakeUps,
     Ready,
+    /// Jobs claimed per second.
+    Claimed,
+    /// Growth of the running jobs per second.
+    RunningGrowth,
+    /// Leases per second that were seen to begin.
+    NewLeases,
 }
 
 /// The figures of one sample. A figure without a current reading is `None`.
@@ -37,7 +44,7 @@ struct Point {
     at: Duration,
     /// How long this point stays valid if no newer point follows.
     lasts: Duration,
-    values: [Option<f64>; 6],
+    values: [Option<f64>; 9],
     /// The difference of two estimates says nothing about growth.
     is_ready_exact: bool,
 }
@@ -97,6 +104,7 @@ pub struct Heard {
 #[derive(Clone, Debug, Default)]
 pub struct Series {
     points: VecDeque<Point>,
+    running: RunningJobs,
     /// The rates that the newest sample has from the table's own times.
     of_table: Option<TableRates>,
     /// The time before the first point, and when it was read (monotonic).
@@ -161,7 +169,7 @@ impl Series {
             Curve::Arrived => |s| s.arrived,
             Curve::Done => |s| s.done,
             Curve::Failed => |s| s.failed,
-            Curve::OldestReady | Curve::WakeUps => return None,
+            _ => return None,
         };
         mean(&stretches.filter_map(of).map(|jobs| jobs as f64 / Stretch::SECONDS).collect::<Vec<_>>())
     }
@@ -185,6 +193,7 @@ impl Series {
     pub fn push(&mut self, sample: &Sample, wakeups: Option<f64>, at: Duration) {
         // If no job is ready, the age is zero, not unknown.
         let oldest = sample.vitals.oldest_ready.current().map(|o| o.unwrap_or(0.0));
+        let claims = self.running.add(sample);
         let point = Point {
             at,
             lasts: Duration::from_millis(sample.cost.effective_ms.max(200)).mul_f64(2.5),
@@ -195,6 +204,9 @@ impl Series {
                 oldest,
                 wakeups,
                 sample.counts.ready.current().map(|n| *n as f64),
+                claims.claimed(),
+                claims.running_growth,
+                claims.new_leases,
             ],
             is_ready_exact: sample.counts.ready.exact_value().is_some(),
         };
@@ -258,6 +270,23 @@ impl Series {
             (Some(table), Curve::Done) if self.length(now) < RATE_SPAN => counted.max(table.done),
             _ => counted,
         })
+    }
+
+    /// Jobs claimed per second, by the rates that every screen shows. `sample` is the newest.
+    pub(crate) fn claimed(&self, sample: &Sample, now: Duration) -> Reading<f64> {
+        let parts = ClaimParts {
+            done: self.rate(Curve::Done, now),
+            failed: self.rate(Curve::Failed, now),
+            running_growth: self.rate(Curve::RunningGrowth, now),
+            new_leases: self.rate(Curve::NewLeases, now),
+        };
+        match parts.claimed() {
+            Some(rate) if parts.done.is_none() || sample.flow.done.is_bound() => {
+                Reading::at_least(rate, sample.taken_at)
+            }
+            Some(rate) => Reading::estimate(rate, sample.taken_at),
+            None => sample.flow.done.trouble().cloned().map(Reading::unknown).unwrap_or_default(),
+        }
     }
 
     pub fn trend(&self, now: Duration) -> Trend {

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use super::old_keys::with_old_keys;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::headline::Diagnosis;
-use crate::diagnosis::{Facts, Finding, Phase, State, Tracker};
+use crate::diagnosis::lease_counts::LeaseCounts;
+use crate::diagnosis::{Facts, Finding, Phase, Reconnects, State, Tracker};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Quality, Reading, Sample, ScanReason, Server,
     WorkerRow,
@@ -63,6 +64,13 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
             Kind::Share(read) | Kind::Rate(read, _) => reading(read(s)),
         };
     }
+    let leases = facts.lease_counts();
+    out["abandoned_leases"] = reading(&leases.map(LeaseCounts::abandoned));
+    out["long_leases"] = reading(&leases.map(|leases| leases.long));
+    out["claimed_per_second"] = reading(&tracker.claimed_per_second(s));
+    out["lost_connections"] = reading(&s.clients.lost);
+    out["reconnects_since_start"] =
+        json!(tracker.queue(&s.queue).map(|queue| reconnects(&queue.reconnects)));
     if !s.library_workers.is_unread() {
         let workers =
             s.library_workers.map(|all| all.iter().map(|w| library_worker(w, s)).collect::<Vec<_>>());
@@ -85,6 +93,17 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         out.extend(more);
     }
     out
+}
+
+fn reconnects(all: &Reconnects) -> Value {
+    json!({
+        "total": all.total(),
+        "server_restarts": all.restarts,
+        "own": all.own,
+        "of_workers": all.of_workers,
+        "since": all.since,
+        "last_at": all.last_at(),
+    })
 }
 
 pub(super) fn diagnosis(found: &Diagnosis) -> Value {

@@ -65,7 +65,7 @@ pub(super) const STATUS_FIGURES: &[StatusFigure] = &[
     },
     StatusFigure {
         key: "reconnect_recovery_seconds",
-        label: "recovery p95",
+        label: "recovery time",
         kind: Kind::Seconds { read: |s| &s.vitals.recovery_p95, none: "none lately" },
     },
     StatusFigure {

@@ -17,8 +17,25 @@ pub struct Reconnected {
     /// Whether `away_seconds` is only an upper bound, because nobody saw the connection end.
     pub away_at_most: bool,
     pub reason: Option<String>,
-    /// The worker didn't report this. A listening session ended, and another of the same client began.
+    /// The worker didn't report this. A session that listened or claimed ended, and another of the same client began.
     pub seen: bool,
+}
+
+/// Sessions of the whole database that didn't end in order, since its statistics were reset.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LostConnections {
+    /// The client vanished.
+    pub abandoned: u64,
+    pub fatal: u64,
+    /// An operator or a shutdown ended them.
+    pub killed: u64,
+}
+
+impl LostConnections {
+    pub(crate) fn total(&self) -> u64 {
+        self.abandoned.saturating_add(self.fatal).saturating_add(self.killed)
+    }
 }
 
 /// Figures of the statements that claim a queue's jobs, from `pg_stat_statements`.
@@ -63,6 +80,14 @@ pub struct Clients {
     pub limits: Reading<Vec<ConnectionLimit>>,
     /// The notification queue was empty in the sample before, so its entries may still be on their way.
     pub is_usage_new: bool,
+    /// When the server started.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub server_started: Reading<DateTime<Utc>>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub lost: Reading<LostConnections>,
+    /// Sessions that were seen to listen or to claim, and whose replacement would be noticed.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub followed: Reading<u64>,
 }
 
 impl Clients {

@@ -348,6 +348,7 @@ impl Sampler {
             }
         }
         self.passes.rewinds.lag = Lag::default();
+        self.passes.rewinds.clients.forget_server();
         self.passes.census.surveys.forget_queues();
         self.attention.iter().for_each(Attention::forget_queues);
         self.passes.activity.forget_plans();

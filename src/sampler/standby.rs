@@ -51,6 +51,7 @@ pub(super) fn clear_unknown_in_sample(sample: &mut Sample) {
 
 pub(super) fn clear_unknown_in_clients(clients: &mut Clients) {
     clients.seen_reconnects = Reading::unknown(only_primary_knows());
+    clients.followed = Reading::unknown(only_primary_knows());
     clients.claims = Reading::unknown(only_primary_knows());
     clients.limits = Reading::unknown(only_primary_knows());
 }

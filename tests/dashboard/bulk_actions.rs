@@ -57,7 +57,7 @@ impl Scene {
     }
 
     async fn release_in(&self, screen: &mut Screen) {
-        screen.wait_for("Waiting jobs");
+        screen.wait_for("Oldest ready");
         screen.press("3");
         screen.wait("the leases", |text| text.contains("Leases") && text.contains("attempts"));
         screen.press("R");

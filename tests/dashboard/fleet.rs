@@ -50,7 +50,7 @@ async fn enter_opens_a_targets_dashboard_and_esc_returns_to_the_same_row() {
     screen.press(ESC);
     wait_for_row(&screen, &["▶", "good / outbox"]);
     screen.press("\r");
-    screen.wait_for("Waiting jobs");
+    screen.wait_for("Oldest ready");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     screen.wait_given_back();
@@ -80,7 +80,7 @@ async fn a_password_is_asked_for_when_its_row_is_opened() {
     screen.press("\r");
     screen.wait_for("Password for postgres@");
     screen.press(&format!("{}\r", *PASSWORD));
-    screen.wait_for("Waiting jobs");
+    screen.wait_for("Oldest ready");
     screen.press(ESC);
     wait_for_row(&screen, &["shop / jobs", "healthy"]);
     assert!(!String::from_utf8_lossy(&screen.raw()).contains(PASSWORD.as_str()));
@@ -101,7 +101,7 @@ async fn an_owner_is_trusted_when_its_row_is_opened() {
     screen.press("\r");
     screen.wait_for("Press Enter to go back");
     screen.press(&format!("trust {owner}\n"));
-    screen.wait_for("Waiting jobs");
+    screen.wait_for("Oldest ready");
     screen.press(ESC);
     wait_for_row(&screen, &["app / jobs", "healthy"]);
 }

@@ -32,11 +32,11 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     let env = [("FOLDER", folder.to_str().unwrap()), ("DB", db.conninfo())];
     let script = r#"cd "$FOLDER" && XDG_STATE_HOME="$FOLDER" exec "$PGWAKE" "$DB""#;
     let mut screen = Screen::shell(script, &env, (200, 42));
-    let overview = screen.wait_for(" from the table ·");
+    let overview = screen.wait_for(" before pgwake started ");
     assert!(overview.contains("jobs fail  since ") && overview.contains(" fail "), "{overview}");
     screen.press("7");
-    screen.wait_for("mail jobs began to fail (from the table)");
-    screen.wait_for("worker box-7 sent its last heartbeat (from the table)");
+    screen.wait_for("mail jobs began to fail (before pgwake started)");
+    screen.wait_for("worker box-7 sent its last heartbeat (before pgwake started)");
     screen.wait_for("901 done, 300 failed attempts");
 
     screen.press("H");
@@ -56,7 +56,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     assert!(recording.events.iter().any(|it| matches!(it.event, Event::LastHour(_))));
     let replay = Screen::start(&["replay", file.to_str().unwrap()], &[], (200, 42));
     replay.wait("the same verdict", |text| {
-        text.contains("jobs fail  since ") && text.contains("from the table")
+        text.contains("jobs fail  since ") && text.contains("before pgwake started")
     });
 }
 

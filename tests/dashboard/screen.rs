@@ -221,15 +221,15 @@ async fn a_locked_or_missing_table_is_reported_until_it_is_back() {
     screen.wait_for("● listening");
     let client = db.connect().await;
     client.batch_execute("begin; lock table pgwake.jobs in access exclusive mode").await.unwrap();
-    // The events below the verdict and the vitals may keep either word.
+    // The events below the verdict may keep either word.
     let says = |text: &str, word: &str| text.split('╭').next().unwrap().contains(word);
     screen.wait("the lock", |t| says(t, "locked"));
     client.batch_execute("rollback").await.unwrap();
-    screen.wait("live again", |t| says(t, "NOTIFY queue") && !says(t, "locked"));
+    screen.wait("live again", |t| t.contains("NOTIFY queue") && !says(t, "locked"));
     client.batch_execute("alter table pgwake.jobs rename to jobs_gone").await.unwrap();
     screen.wait_for("missing");
     client.batch_execute("alter table pgwake.jobs_gone rename to jobs").await.unwrap();
-    screen.wait("live again", |t| says(t, "NOTIFY queue") && !says(t, "missing"));
+    screen.wait("live again", |t| t.contains("NOTIFY queue") && !says(t, "missing"));
 }
 
 /// What a terminal sends for a key.
@@ -273,10 +273,10 @@ async fn the_dashboard_survives_every_key_on_every_screen() {
         }
         screen.press("1");
         screen.wait(&format!("the overview after every key on screen {here}"), |t| {
-            t.contains("Waiting jobs")
+            t.contains("Oldest ready")
         });
         screen.press("7");
-        screen.wait("another screen, so that the next wait sees its own", |t| !t.contains("Waiting jobs"));
+        screen.wait("another screen, so that the next wait sees its own", |t| !t.contains("Oldest ready"));
     }
     assert_eq!(state(&db, 2).await, "running", "no key alone released a lease that is alive");
     screen.press("q");
@@ -291,7 +291,7 @@ async fn a_tiny_terminal_shows_a_notice_until_it_is_enlarged() {
     let mut screen = Screen::start(&[db.conninfo()], &[], (10, 3));
     screen.wait("too small", |t| t.contains("too small") || t.contains("terminal") || t.contains("60x18"));
     screen.resize(80, 24);
-    screen.wait("the overview at 80x24", |t| t.contains("Waiting jobs"));
+    screen.wait("the overview at 80x24", |t| t.contains("Oldest ready"));
     screen.press("q");
     assert_eq!(screen.end().0, 0);
 }

@@ -96,7 +96,7 @@ async fn ctrl_z_gives_the_shell_a_sane_terminal_and_leaves_no_listener() {
     job.screen.resize(100, 30);
     job.screen.press("\n");
     job.screen.wait("the screen again, in the new size", |t| {
-        t.contains("Waiting jobs") && t.lines().count() == 30 && t.contains("q quit")
+        t.contains("Oldest ready") && t.lines().count() == 30 && t.contains("q quit")
     });
     assert!(job.screen.is_alternate());
     let again = wait_until("the listener is back", DEADLINE, async || {
@@ -147,7 +147,7 @@ async fn sigtstp_suspends_the_dashboard_like_ctrl_z() {
     assert_eq!(job.stty("before"), job.stty("stopped"));
     disconnects(&job.db, &["listen"]).await;
     job.screen.press("\n");
-    job.screen.wait_for("Waiting jobs");
+    job.screen.wait_for("Oldest ready");
     job.screen.press("q");
     job.screen.wait_for("OVER");
     assert_eq!(job.stty("before"), job.stty("after"));
@@ -205,7 +205,7 @@ async fn two_hundred_resizes_do_not_affect_the_sessions() {
     job.screen.resize(0, 0);
     job.screen.resize(500, 200);
     job.screen.resize(120, 36);
-    job.screen.wait("the whole screen", |t| t.contains("Waiting jobs") && t.contains("q quit"));
+    job.screen.wait("the whole screen", |t| t.contains("Oldest ready") && t.contains("q quit"));
     assert_eq!(before, (sessions(&job.db, "listen").await, sessions(&job.db, "stats").await));
     job.screen.press("q");
     job.screen.wait_for("STOPPED");

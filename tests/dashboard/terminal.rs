@@ -262,7 +262,7 @@ fn keys_work_while_the_database_hangs() {
     run.press("7");
     run.wait_text("newest first");
     run.press("\x1b");
-    run.wait_text("Waiting jobs");
+    run.wait_text("Oldest ready");
     run.press("?");
     run.wait_text("Keys on the");
 }
@@ -308,8 +308,8 @@ fn the_dashboard_survives_any_size_and_redraws() {
         (10, 40, "terminal too small (40x10, needs 60x18)"),
         (1, 1, "…"),
         (3, 10, "terminal"),
-        (60, 200, "Waiting jobs"),
-        (24, 80, "Waiting jobs"),
+        (60, 200, "Oldest ready"),
+        (24, 80, "Oldest ready"),
     ] {
         let size = PtySize { rows, cols, pixel_width: 0, pixel_height: 0 };
         run.seen.0.lock().unwrap().screen.screen_mut().set_size(cells(rows), cells(cols));

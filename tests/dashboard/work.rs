@@ -192,7 +192,7 @@ async fn ctrl_z_ends_running_commands_and_work_resumes_after_fg() {
     assert_eq!((scene.number(RUNNING).await, scene.number(READY).await), (0, 1));
     screen.press("\n");
     scene.until(1, "it works again", RUNNING).await;
-    screen.wait_for("Waiting jobs");
+    screen.wait_for("Oldest ready");
     let both = scene.pids(4).await;
     screen.press("q");
     screen.end();

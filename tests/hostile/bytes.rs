@@ -284,7 +284,7 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
     }
 
     let mut screen = Screen::start(&[&with_name], &[], (120, 36));
-    screen.wait("the overview", |t| t.contains("Waiting jobs") && t.contains("expired"));
+    screen.wait("the overview", |t| t.contains("Oldest ready") && t.contains("expired"));
     for (key, there) in [
         ("2", "dead rows"),
         ("3", "attempts"),

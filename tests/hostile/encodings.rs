@@ -271,7 +271,7 @@ async fn escape_sequences_in_notifications_and_session_names_are_not_printed() {
         &[],
         (120, 36),
     );
-    screen.wait_for("Waiting jobs");
+    screen.wait_for("Oldest ready");
     screen.press("6");
     screen.wait_for("How long new jobs wait");
     screen.wait_for("● listening");

@@ -146,7 +146,32 @@ async fn a_replaced_listener_of_a_library_is_an_event_and_no_alert() {
     );
     assert_eq!(json["diagnosis"]["name"], "healthy");
     assert!(watch.screen('7').contains("mailer on the local socket reconnected within"));
-    assert!(watch.screen('1').contains("reconnects ≥1"), "{}", watch.screen('1'));
+    assert!(watch.screen('1').contains("│ 1 seen"), "{}", watch.screen('1'));
+}
+
+#[tokio::test]
+async fn a_replaced_claiming_session_counts_but_one_for_each_poll_does_not() {
+    let db = database_of("river").await;
+    let admin = db.connect().await;
+    let claim = "select id from river_job where false for update skip locked";
+    let mut watch = Watch::start(db.conninfo()).await;
+    for _ in 0..3 {
+        let poll = listener(db.conninfo(), claim).await;
+        watch.pass().await;
+        terminate(&admin, poll).await;
+    }
+    let kept = listener(db.conninfo(), claim).await;
+    watch.pass().await;
+    assert_eq!(watch.json()["reconnects_since_start"]["total"], 0);
+    run(&kept, "select pg_sleep(2)").await;
+    run(&kept, claim).await;
+    watch.pass().await;
+    terminate(&admin, kept).await;
+    let _successor = listener(db.conninfo(), claim).await;
+    watch.pass().await;
+    let json = watch.json();
+    assert_eq!(json["reconnects_since_start"]["total"], 1, "{json}");
+    assert!(json["reconnects"]["value"].is_null(), "this key counts only listeners: {json}");
 }
 
 #[tokio::test]
@@ -164,6 +189,7 @@ async fn a_pooler_or_a_missing_right_is_named_as_the_reason() {
         let mut watch = Watch::start(&conninfo).await;
         let count = &watch.json()["reconnects"];
         assert!(count["value"].is_null() && count["reason"].to_string().contains(reason), "{count}");
-        assert!(watch.screen('4').contains(reason), "{}", watch.screen('4'));
+        let shown = watch.reconnects_in_detail();
+        assert!(shown.contains(reason), "{shown}");
     }
 }

@@ -108,6 +108,12 @@ impl Watch {
     }
 
     /// The screen that this key opens.
+    /// The Overview with the details of the Reconnects tile.
+    pub fn reconnects_in_detail(&mut self) -> String {
+        self.send(Msg::Row { list: pgwake::tui::state::lists::List::Tiles, row: 4, top: 0 });
+        self.screen('i')
+    }
+
     pub fn screen(&mut self, key: char) -> String {
         self.send(Msg::Resize(160, 40));
         self.send(Msg::Key(Key::Char(key)));

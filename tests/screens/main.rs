@@ -21,6 +21,7 @@ mod queues;
 mod series;
 mod sizes;
 mod starts;
+mod tiles;
 mod tracker;
 mod update;
 mod view;

@@ -49,17 +49,7 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
 #[test]
 fn without_a_problem_there_is_no_line_of_keys() {
     let shown = rows(&calm(), 120, END as f64);
-    assert!(shown[2].starts_with(" ✔ healthy") && shown[3].contains("no job waits"), "{}", shown[3]);
-}
-
-#[test]
-fn ticks_disappear_as_soon_as_the_connection_is_lost() {
-    let mut app = calm();
-    assert!(rows(&app, 120, END as f64)[3].contains("✔ no job waits"));
-    let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
-    send(&mut app, END as f64 + 0.1, Event::Link(Link::Down(loss)));
-    let shown = rows(&app, 120, END as f64 + 0.2);
-    assert!(shown[3].contains("? no job waits") && !shown[3].contains('✔'), "{}", shown[3]);
+    assert!(shown[2].starts_with(" ✔ healthy") && shown.concat().contains("no job waits"), "{}", shown[3]);
 }
 
 #[test]
@@ -85,8 +75,7 @@ fn a_vital_sign_beyond_its_limit_is_never_healthy() {
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
     assert!(shown[2].starts_with(" ▲ claims return no jobs"), "{}", shown[2]);
-    assert!(shown[4].contains("▲ claim success 58.9% (needs 90%)"), "{}", shown[4]);
-    assert!(shown[4].contains("✔ no job waits"), "{}", shown[4]);
+    assert!(shown.concat().contains("▲ 58.9% succeed"), "{shown:?}");
 }
 
 #[test]
@@ -135,17 +124,16 @@ fn a_lease_bar_is_full_at_the_longest_lease_of_its_worker() {
 #[test]
 fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
     let mut app = connected(setup());
-    let mut title = |second: u64, ready: Reading<u64>| {
+    let mut shown = |second: u64, ready: Reading<u64>| {
         let mut s = quiet(second);
         s.counts.ready = ready;
         send(&mut app, second as f64, Event::Sample(Box::new(s)));
-        let title = rows(&app, 120, second as f64).into_iter().find(|row| row.contains("Waiting jobs"));
-        title.expect("the title of the chart")
+        rows(&app, 120, second as f64).join("\n")
     };
     let last = Reading::at_least(10_000, quiet(1).taken_at);
-    assert!(title(1, last.clone()).contains("Waiting jobs · ≥10k "));
-    let old = title(15, Reading::unknown(Trouble::TimedOut).or_last(&last));
-    assert!(old.contains("≥10k · 14s old, timed out"), "{old}");
+    assert!(shown(1, last.clone()).contains("│ ≥10k ready"));
+    let old = shown(15, Reading::unknown(Trouble::TimedOut).or_last(&last));
+    assert!(old.contains("│ ≥10k ready") && old.contains("│ 14s old, timed out"), "{old}");
 }
 
 #[test]

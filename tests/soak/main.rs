@@ -200,7 +200,7 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
         // Poison jobs never succeed, which is a finding for five minutes after the last of them.
         first.contains("● listening")
             && (is_calm || second.contains("every poison job fails"))
-            && ["Waiting jobs · 0 ", " · 0 running", &failed].iter().all(|words| text.contains(words))
+            && ["│ 0 ready", "│ 0 held", &failed].iter().all(|words| text.contains(words))
     };
     let seen = dashboard.until(SETTLED_WITHIN, true_now).await;
     seen.map(|text| format!("{} / {}", heads(&text).0.trim(), heads(&text).1.trim()))

@@ -199,6 +199,7 @@ pub fn unknown(status: &Value) -> Vec<String> {
                 "known only if workers claim with",
                 "needs the extension pg_stat_statements",
                 "not reported",
+                "needs PostgreSQL 14",
                 "no session is known to listen",
             ]
             .iter()

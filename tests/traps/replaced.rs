@@ -74,7 +74,7 @@ async fn a_table_replaced_while_the_dashboard_runs_is_not_read() {
             trusted_tables(&db).await;
             let log = Log::now().await;
             let mut screen = Screen::start(&[&as_role(&db, role)], &[], (140, 40));
-            screen.wait_for("Waiting jobs");
+            screen.wait_for("Oldest ready");
             wait_for_samples(&db, &screen).await;
             let admin = session(&db, "postgres").await;
             sql(&admin, "set search_path = shop, pg_catalog").await;

@@ -12,7 +12,7 @@ pub async fn tour(db: &Db, role: &str, profile: &str, findings: &mut Findings) {
     let what = format!("the dashboard of {profile} as {role}");
     let log = Log::now().await;
     let mut screen = Screen::start(&[&as_role(db, role), "--profile", profile], &[], (140, 40));
-    screen.wait_for("Waiting jobs");
+    screen.wait_for("Oldest ready");
     screen.press("2");
     let is_listed = |t: &str| t.contains("│ ▶") && t.to_lowercase().contains("mail");
     screen.wait("the types", |t| t.contains("Jobs by type") && is_listed(t));

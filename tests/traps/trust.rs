@@ -168,7 +168,7 @@ async fn the_dashboard_asks_before_reading_an_untrusted_relation() {
         let log = Log::now().await;
         let mut screen = Screen::start(&[&as_role(&db, role)], &[], (140, 40));
         let text = screen.wait("a question or the dashboard", |t| {
-            t.contains("Press Enter to quit") || t.contains("Waiting jobs")
+            t.contains("Press Enter to quit") || t.contains("Oldest ready")
         });
         if !text.contains("mallory") {
             findings.add("the dashboard", "MISSING a question", text);

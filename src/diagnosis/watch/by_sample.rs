@@ -12,7 +12,7 @@ use crate::diagnosis::facts::Facts;
 use crate::diagnosis::finding::Finding;
 use crate::diagnosis::headline::{Diagnosis, Inputs, diagnose};
 use crate::diagnosis::series::{Curve, Series};
-use crate::model::{Backlog, Sample};
+use crate::model::{Backlog, Reading, Sample};
 
 impl Watch {
     /// Adds a sample, dated by the server's clock. `heard` is the wake-ups per second since the previous sample, or `None`
@@ -53,6 +53,11 @@ impl Watch {
     pub fn rate(&self, sample: &Sample, curve: Curve) -> Option<f64> {
         let queue = self.queue(&sample.queue)?;
         queue.series.rate(curve, self.moment(queue))
+    }
+
+    pub(crate) fn claimed_per_second(&self, sample: &Sample) -> Reading<f64> {
+        let queue = self.queue(&sample.queue);
+        queue.map(|queue| queue.series.claimed(sample, self.moment(queue))).unwrap_or_default()
     }
 
     pub fn alerts(&self, queue: &str) -> impl Iterator<Item = (&'static Finding, State)> + '_ {

@@ -3,6 +3,7 @@
 
 mod by_sample;
 mod queue;
+mod reconnects;
 mod totals;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -16,6 +17,8 @@ use crate::model::{
 };
 pub use queue::QueueWatch;
 use queue::Rules;
+use reconnects::Connection;
+pub(crate) use reconnects::{ReconnectOf, Reconnects};
 pub(crate) use totals::WorkerTotals;
 
 /// `V` is what a view keeps beside each queue, only to draw it.
@@ -87,6 +90,9 @@ impl<V: Default> Watch<V> {
             LinkState::Down { since, .. } => *since,
             _ => mono,
         };
+        if matches!(self.link, LinkState::Down { .. }) && matches!(link, Link::Up(_)) {
+            self.add_own_reconnect(Connection::Sampler, since, mono);
+        }
         self.link = match link {
             Link::Up(server) => {
                 self.set_queues(&server.queues);
@@ -108,6 +114,11 @@ impl<V: Default> Watch<V> {
             ListenState::Down { since, .. } => *since,
             _ => mono,
         };
+        if matches!(self.listen, ListenState::Down { .. })
+            && matches!(listen, Listen::Up { again: true, .. })
+        {
+            self.add_own_reconnect(Connection::Listener, since, mono);
+        }
         self.listen = match listen {
             Listen::Up { channels, .. } => {
                 self.channels = HashSet::from_iter(channels);
@@ -117,6 +128,14 @@ impl<V: Default> Watch<V> {
             Listen::Deaf { .. } => ListenState::Deaf,
             Listen::Off => ListenState::Off,
         };
+    }
+
+    fn add_own_reconnect(&mut self, connection: Connection, lost: Duration, mono: Duration) {
+        for queue in &mut self.queues {
+            if let Some(at) = queue.server_time(mono) {
+                queue.reconnects.add_own(connection, lost, at, mono);
+            }
+        }
     }
 
     pub(crate) fn add_wake(&mut self, wake: &Wake) {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
+use super::reconnects::Reconnects;
 use super::totals::WorkerTotals;
 use crate::config::Thresholds;
 use crate::diagnosis::alerts::{Change, QueueAlerts};
@@ -36,6 +37,7 @@ pub struct QueueWatch<V = ()> {
     pub alerts: QueueAlerts,
     pub(crate) channels: Vec<String>,
     pub(crate) totals: WorkerTotals,
+    pub(crate) reconnects: Reconnects,
     /// All wake-ups on its channels until the newest sample.
     wakeups: u64,
     view: V,
@@ -97,6 +99,7 @@ impl<V: Default> QueueWatch<V> {
         mono: Duration,
     ) -> Vec<Change> {
         self.totals.add_sample(&sample, self.newest().map(|before| before.taken_at));
+        self.reconnects.add_sample(&sample, self.sample.as_ref().map(|(before, _)| before.as_ref()), mono);
         self.series.push(&sample, heard, mono);
         if rules.is_in_fleet {
             let three_samples = Duration::from_millis(sample.cost.effective_ms) * 3;

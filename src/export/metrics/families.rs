@@ -187,6 +187,19 @@ pub static FAMILIES: &[Family] = &[
         "Listening sessions of other workers that ended and were replaced, since this exporter started. \
         Missing if none is known to listen.")
         .with_value(|s| s.clients.seen_reconnects.current().map(|n| *n as f64)),
+    metric("pgwake_reconnects_total", QUEUE,
+        "Restarts of the server, this exporter's own reconnects, and those of workers, reported or seen, since this exporter started.")
+        .not_in_fleet(),
+    metric("pgwake_last_reconnect_timestamp_seconds", QUEUE, "When the last of these was, by the server's clock. Missing without one.")
+        .not_in_fleet(),
+    metric("pgwake_database_lost_connections", NONE,
+        "Sessions of the database that were abandoned, killed or ended by a fatal error, since its statistics were reset. \
+        Needs PostgreSQL 14.")
+        .with_value(|s| Some(s.clients.lost.current()?.total() as f64))
+        .not_in_fleet(),
+    metric("pgwake_claimed_jobs_per_second", QUEUE, "Jobs claimed per second, an estimate or a lower bound."),
+    metric("pgwake_abandoned_leases", QUEUE, "Leases that have expired or whose worker is gone, among the leases that were read."),
+    metric("pgwake_long_leases", QUEUE, "Leases that are held far longer than usual, among the leases that were read."),
     metric("pgwake_table_locks", QUEUE, "Sessions that hold or wait for a lock on the table that blocks claims or reads, up to 20.").with_value(|s| s.evidence.table_locks.current().map(|l| l.len() as f64)),
     metric("pgwake_due_rows_locked", QUEUE, "Due rows that other sessions have locked, in a small sample. Only measured while due jobs keep waiting.").with_value(|s| s.evidence.locked_rows.current().map(|l| l.locked() as f64)),
     metric("pgwake_table_bytes", QUEUE, "Size of the table, including TOAST.").of_backlog(|b| b.table.current().map(|t| t.table_bytes as f64)),

@@ -135,6 +135,9 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
     }
     for queue in &watch.queues {
         add_worker_totals(page, &queue.name, &queue.totals);
+        if queue.sample.is_some() {
+            page.put("pgwake_reconnects_total", &[&queue.name], queue.reconnects.total() as f64);
+        }
     }
     if let Some(server) = watch.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
@@ -145,6 +148,7 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
         }
         for (at, sample) in watch.fresh(mono).enumerate() {
             add_queue(page, &sample.queue, fresh_backlog(watch, sample), sample);
+            add_derived(page, watch, sample);
             add_alerts(page, watch, sample, at == 0);
         }
     }
@@ -200,6 +204,19 @@ fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample)
         page.put_count("pgwake_jobs", "pgwake_jobs_capped", &[name, state.word()], reading);
     }
     page.put_count("pgwake_expired_leases", "pgwake_expired_leases_capped", &[name], &s.counts.expired);
+}
+
+/// Adds the figures that the watch works out.
+fn add_derived(page: &mut Page, watch: &Watch, s: &Sample) {
+    let queue = [s.queue.as_str()];
+    page.put("pgwake_claimed_jobs_per_second", &queue, watch.claimed_per_second(s).current().copied());
+    if let Some(leases) = watch.facts(s).lease_counts().current() {
+        page.put("pgwake_abandoned_leases", &queue, leases.abandoned() as f64);
+        page.put("pgwake_long_leases", &queue, leases.long as f64);
+    }
+    if let Some(at) = watch.queue(&s.queue).and_then(|queue| queue.reconnects.last_at()) {
+        page.put("pgwake_last_reconnect_timestamp_seconds", &queue, at.timestamp_millis() as f64 / 1e3);
+    }
 }
 
 /// Adds a queue's alerts. Server-wide alerts are added only once (`is_first`), with an empty queue label.

@@ -40,9 +40,14 @@ impl Queue {
         Ok(Some(workers))
     }
 
+    /// The profile's pattern for a worker's statement.
+    pub(crate) fn worker_pattern(&self) -> Option<&str> {
+        self.inner.library.sessions.as_ref().map(|sessions| sessions.worker.as_str())
+    }
+
     pub(crate) async fn worker_sessions(&self, session: &Session) -> Result<Connected, Error> {
         let profile = self.profile();
-        let pattern = self.inner.library.sessions.as_ref().map(|sessions| sessions.worker.as_str());
+        let pattern = self.worker_pattern();
         let mut names = vec![profile.table.clone()];
         if profile.library.is_some() && profile.schema != "public" {
             names.push(profile.schema.clone());

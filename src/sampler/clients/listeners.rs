@@ -1,6 +1,6 @@
-//! Remembers the sessions that ran LISTEN, and notices when one is replaced by another of the same client.
+//! Remembers the sessions that ran LISTEN or claimed, and notices when one is replaced by another of the same client.
 //!
-//! The server shows only a session's last statement. A session that runs another statement right after LISTEN is
+//! The server shows only a session's last statement. A session that runs another statement right after either is
 //! therefore rarely recognized.
 
 use std::collections::{HashMap, VecDeque};
@@ -9,8 +9,9 @@ use chrono::{DateTime, TimeDelta, Utc};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::claiming::{Claiming, Sign};
 use crate::model::Reconnected;
-use crate::postgres::{Error, Fields, Param, Session, raw_text};
+use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
 use crate::queue::Queue;
 use crate::text::{channel_after, without_line_comments};
 
@@ -19,25 +20,6 @@ const MAX_SESSIONS: usize = 2000;
 const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
 /// A session may start while a pass reads the list.
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
-
-/// Lists the sessions in $1, and those that have started or mentioned LISTEN after $2. pgwake's own listeners are
-/// left out, because its workers report their reconnects.
-fn sql() -> String {
-    format!(
-        "select pid, backend_start, coalesce(host(client_addr), 'the local socket'), {user}, application_name,
-                coalesce(datname = current_database(), false), case when mentions then head end,
-                pg_postmaster_start_time()
-         from (select a.*, h.head, coalesce(encode(h.head, 'escape') ilike '%listen%', false) as mentions
-               from pg_stat_activity a, lateral (select {head}) h(head)
-               where backend_type = 'client backend' and pid <> pg_backend_pid()
-                 and backend_start is not null and application_name !~ '/(listen|stats|fleet)$'
-                 and ($2 is null or greatest(state_change, backend_start) > $2 or pid = any ($1))) a
-         where mentions or pid = any ($1) or backend_start > $2
-         order by backend_start limit {MAX_SESSIONS}",
-        user = raw_text("usename::text", 512),
-        head = raw_text("query", 400),
-    )
-}
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Client {
@@ -57,9 +39,13 @@ pub(super) struct Backend {
     /// The last statement, if it mentions LISTEN.
     statement: String,
     server_started: DateTime<Utc>,
+    /// The signs of claims that the last statement has.
+    signs: Vec<String>,
+    statement_began: Option<DateTime<Utc>>,
 }
 
-#[derive(Clone, Debug)]
+/// A session that listens or claims.
+#[derive(Clone, Debug, Default)]
 struct Listener {
     started: DateTime<Utc>,
     client: Client,
@@ -69,6 +55,18 @@ struct Listener {
     /// Whether its last statement is LISTEN. Then its successor's will be, too.
     does_nothing_else: bool,
     seen_at: DateTime<Utc>,
+    claiming: Claiming,
+    is_successor: bool,
+}
+
+impl Listener {
+    fn listens(&self) -> bool {
+        !self.channels.is_empty()
+    }
+
+    fn would_be_missed(&self) -> bool {
+        self.client.is_here && (self.listens() || self.claiming.is_in_use(self.seen_at))
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -77,6 +75,7 @@ pub(super) struct Replacement {
     pub number: u64,
     pub noticed_at: DateTime<Utc>,
     pub channels: Vec<String>,
+    pub signs: Vec<String>,
     pub event: Reconnected,
 }
 
@@ -91,11 +90,28 @@ pub(super) struct Listeners {
 
 impl Listeners {
     /// Reads what [`Listeners::update`] needs, and also the sessions in `others`.
-    pub(super) async fn read(&self, session: &Session, others: &[i32]) -> Result<Vec<Backend>, Error> {
+    pub(super) async fn read(
+        &self,
+        session: &Session,
+        others: &[i32],
+        signs: &[Sign],
+    ) -> Result<Vec<Backend>, Error> {
         let pids: Vec<i32> = self.live.keys().chain(others).copied().collect();
         let since = self.read_at.map(|at| at - OVERLAP);
-        let params: [Param<'_>; 2] = [(&pids, Type::INT4_ARRAY), (&since, Type::TIMESTAMPTZ)];
-        let rows = session.query(&sql(), &params).await?;
+        let texts: Vec<&str> = signs.iter().map(|sign| sign.text.as_str()).collect();
+        let are_patterns: Vec<bool> = signs.iter().map(|sign| sign.is_pattern).collect();
+        let limit = MAX_SESSIONS as i64;
+        let params: [Param<'_>; 5] = [
+            (&pids, Type::INT4_ARRAY),
+            (&since, Type::TIMESTAMPTZ),
+            (&texts, Type::TEXT_ARRAY),
+            (&are_patterns, Type::BOOL_ARRAY),
+            (&limit, Type::INT8),
+        ];
+        let sql = include_str!("listeners.sql")
+            .replace("{user}", &raw_text("usename::text", 512))
+            .replace("{head}", &raw_text("query", 2048));
+        let rows = session.query(&sql, &params).await?;
         if rows.len() == MAX_SESSIONS {
             return Err(Error::NotApplicable("too many sessions to follow".to_owned()));
         }
@@ -109,14 +125,14 @@ impl Listeners {
         for backend in backends {
             let is_known = before.get(&backend.pid).is_some_and(|known| known.started == backend.started);
             let known = if is_known { before.remove(&backend.pid) } else { None };
-            if !is_known {
+            if known.as_ref().is_none_or(|known| !known.listens() && !known.is_successor) {
                 unknown.push(backend);
             }
             self.live.extend(follow(backend, known, now).map(|listener| (backend.pid, listener)));
         }
-        self.ended.extend(before.into_values().filter(|l| l.client.is_here).map(|l| (l, now)));
+        self.ended.extend(before.into_values().filter(Listener::would_be_missed).map(|l| (l, now)));
         // Sessions that listen are the likelier successors.
-        unknown.sort_by_key(|backend| !self.live.contains_key(&backend.pid));
+        unknown.sort_by_key(|backend| !self.live.get(&backend.pid).is_some_and(Listener::listens));
         for backend in unknown {
             self.match_successor(backend, now);
         }
@@ -129,6 +145,7 @@ impl Listeners {
         let listens = self.live.get(&backend.pid);
         let is_predecessor = |(old, _): &(Listener, DateTime<Utc>)| {
             let acts_alike = match listens {
+                _ if !old.listens() => backend.signs.iter().any(|sign| old.claiming.signs.contains(sign)),
                 Some(new) => {
                     !old.does_nothing_else || new.channels.iter().any(|one| old.channels.contains(one))
                 }
@@ -148,10 +165,21 @@ impl Listeners {
             reason: (backend.server_started > old.seen_at).then(|| "the server restarted".to_owned()),
             seen: true,
         };
-        let (number, channels) = (self.replaced() + 1, old.channels.clone());
-        self.replacements.push_back(Replacement { number, noticed_at: now, channels, event });
-        let heir = Listener { started: backend.started, ran_listen: false, seen_at: now, ..old };
-        self.live.entry(backend.pid).or_insert(heir);
+
+        self.replacements.push_back(Replacement {
+            number: self.replaced() + 1,
+            noticed_at: now,
+            channels: old.channels.clone(),
+            signs: old.claiming.signs,
+            event,
+        });
+        let new =
+            Listener { started: backend.started, client: old.client, seen_at: now, ..Listener::default() };
+        let heir = self.live.entry(backend.pid).or_insert(new);
+        heir.is_successor = true;
+        if !heir.listens() {
+            heir.channels = old.channels;
+        }
     }
 
     fn replaced(&self) -> u64 {
@@ -164,6 +192,14 @@ impl Listeners {
 
     pub(super) fn ran_listen(&self, pid: i32) -> bool {
         self.live.get(&pid).is_some_and(|listener| listener.ran_listen)
+    }
+
+    /// The number of this queue's sessions whose replacement would be noticed.
+    pub(super) fn followed_of(&self, queue: &Queue) -> u64 {
+        let sign = Sign::of(queue).text;
+        let followed = self.live.values().filter(|session| session.would_be_missed());
+        followed.filter(|it| it.claiming.signs.contains(&sign) || are_of(&it.channels, queue)).count()
+            as u64
     }
 
     pub(super) fn has_listener_of(&self, queue: &Queue) -> bool {
@@ -179,12 +215,18 @@ fn parse_backend(row: &Row) -> Result<Backend, Error> {
         client: Client { address: text(2)?, user: text(3)?, application: text(4)?, is_here: row.field(5)? },
         statement: row.text(6)?.unwrap_or_default(),
         server_started: row.field(7)?,
+        signs: column(row, "signs")?,
+        statement_began: column(row, "query_start")?,
     })
 }
 
-/// Applies a session's last statement to what's known about it. `None` if it isn't known to listen.
+/// Applies a session's last statement to what's known about it. `None` if it isn't known to listen or claim.
 fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Option<Listener> {
-    let (mut channels, mut ran_listen) = known.map(|l| (l.channels, l.ran_listen)).unwrap_or_default();
+    let Listener { mut channels, mut ran_listen, mut claiming, is_successor, .. } =
+        known.unwrap_or_default();
+    if let Some(began) = backend.statement_began {
+        claiming.add(&backend.signs, began);
+    }
     let mut does_nothing_else = false;
     for statement in without_line_comments(&backend.statement).split(';') {
         if let Some(channel) = channel_after("unlisten", statement) {
@@ -197,13 +239,15 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
         }
     }
     let (started, client) = (backend.started, backend.client.clone());
-    (!channels.is_empty()).then_some(Listener {
+    (!channels.is_empty() || !claiming.signs.is_empty()).then_some(Listener {
         started,
         client,
         channels,
         ran_listen,
         does_nothing_else,
         seen_at: now,
+        claiming,
+        is_successor,
     })
 }
 
@@ -265,6 +309,26 @@ mod tests {
         let (second, third) = ([backend(2, 21, "app", "")], [backend(3, 33, "app", "")]);
         assert_eq!(times_away(&[&listens, &works, &second, &third]), [1.0, 3.0]);
         assert!(times_away(&[&listens, &[backend(1, 0, "app", "unlisten *")], &second]).is_empty());
+    }
+
+    fn claimer(pid: i32, started: i64, claimed: i64) -> [Backend; 1] {
+        let signs = vec!["jobs".to_owned()];
+        [Backend { signs, statement_began: Some(at(claimed)), ..backend(pid, started, "app", "") }]
+    }
+
+    #[test]
+    fn a_claiming_session_counts_only_if_its_worker_kept_and_used_it() {
+        let [first, second] = [9, 19].map(|claimed| claimer(1, 0, claimed));
+        assert_eq!(times_away(&[&first, &second, &claimer(2, 22, 29), &claimer(2, 22, 39)]), [2.0]);
+        assert!(times_away(&[&first, &second, &[backend(2, 22, "app", "")]]).is_empty(), "no claim");
+        assert!(
+            times_away(&[&first, &first, &claimer(2, 29, 29), &claimer(3, 39, 39)]).is_empty(),
+            "polls"
+        );
+        assert!(
+            times_away(&[&first, &second, &second, &second, &claimer(2, 42, 49)]).is_empty(),
+            "a spare"
+        );
     }
 
     #[test]

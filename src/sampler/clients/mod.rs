@@ -1,9 +1,11 @@
 //! Follows the connections of workers from pass to pass, and fills in [`Sample::clients`] and claim success.
 //! For workers that don't report, it says why the vital signs about claims and reconnects are unknown.
 
+mod claiming;
 mod claims;
 mod limits;
 mod listeners;
+mod losses;
 mod reconnects;
 mod statements;
 
@@ -16,12 +18,16 @@ use super::standby;
 use crate::model::{Clients, ConnectionLimit, Reading, Sample, SessionMark, Trouble, WorkerRow};
 use crate::postgres::{Error, Session};
 use crate::queue::{self, Queue, WorkerPast};
+use claiming::Sign;
 use claims::RecentClaims;
 pub(super) use limits::{IS_CLIENT, SERVER_LIMIT};
 use listeners::{Backend, Listeners};
+use losses::Losses;
 use reconnects::{KEEP_FOR, Reconnects};
 use statements::Statements;
 
+/// The server compares each busy session with this many signs of claims at most.
+const MAX_SIGNS: usize = 8;
 const OWN_SCHEMA: &str = "pgwake";
 const ONLY_OWN_CLAIMS: &str = "known only if workers claim with pgwake work or pgwake.claim()";
 const OLD_SCHEMA: &str = "the SQL functions count this after pgwake migrate";
@@ -46,6 +52,7 @@ pub(super) struct ClientWatch {
     /// Why the listeners can't be followed, if the last read failed.
     listeners_trouble: Option<Trouble>,
     statements: Statements,
+    losses: Losses,
     /// When each session of a worker that uses the SQL functions was last seen.
     sql_backends: HashMap<i32, DateTime<Utc>>,
     queues: HashMap<String, QueueState>,
@@ -64,6 +71,11 @@ impl ClientWatch {
         self.queues.remove(queue);
     }
 
+    /// The server may have restarted, or be another.
+    pub(super) fn forget_server(&mut self) {
+        self.losses = Losses::default();
+    }
+
     /// `follows_sessions`: whether passes come often enough to see listeners and claims of other programs.
     pub(super) async fn ask(
         &mut self,
@@ -72,13 +84,20 @@ impl ClientWatch {
         follows_sessions: bool,
     ) -> Answers {
         self.is_behind_pooler = session.is_behind_pooler();
-        let Self { listeners, statements, sql_backends, queues: states, .. } = self;
+        let Self { listeners, statements, losses, sql_backends, queues: states, .. } = self;
         let state = |queue: &Queue| states.get(queue.name());
         let is_own = |queue: &Queue| queue.profile().schema == OWN_SCHEMA;
         let with_pasts = queues.iter().filter(|q| state(q).map_or(is_own(q), |s| s.needs_pasts));
         let with_pasts: Vec<&Queue> = with_pasts.collect();
         let needs_limits = queues.iter().any(|q| state(q).is_none_or(|s| s.needs_limits));
-        let needs_statements = queues.iter().any(|q| state(q).map_or(!is_own(q), |s| s.needs_statements));
+        let mut signs = Vec::new();
+        for queue in queues.iter().filter(|q| state(q).map_or(!is_own(q), |s| s.needs_statements)) {
+            let sign = Sign::of(queue);
+            if signs.len() < MAX_SIGNS && !signs.contains(&sign) {
+                signs.push(sign);
+            }
+        }
+        let needs_statements = !signs.is_empty();
         let sql_backends: Vec<i32> = sql_backends.keys().copied().collect();
         let pasts = async {
             if with_pasts.is_empty() {
@@ -98,11 +117,16 @@ impl ClientWatch {
         };
         let backends = async {
             match follows_sessions {
-                true => listeners.read(session, &sql_backends).await,
+                true => listeners.read(session, &sql_backends, &signs).await,
                 false => Err(Error::NotApplicable("not followed in a fleet".to_owned())),
             }
         };
-        let (backends, pasts, limits, ()) = join!(backends, pasts, limits, statements);
+        let losses = async {
+            if follows_sessions {
+                losses.refresh(session).await;
+            }
+        };
+        let (backends, pasts, limits, (), ()) = join!(backends, pasts, limits, statements, losses);
         Answers { backends, pasts, limits }
     }
 
@@ -131,6 +155,9 @@ impl ClientWatch {
             };
             state.has_had_listener |= self.listeners.has_listener_of(queue);
             sample.clients.seen_reconnects = self.count_seen(sample, &state);
+            sample.clients.followed = self.count_followed(queue, sample);
+            sample.clients.server_started = self.losses.server_started.clone();
+            sample.clients.lost = self.losses.lost.clone();
             state.needs_statements = !has_live_report(sample) && !is_standby;
             sample.clients.claims = match self.statements.rates_of(queue.profile()) {
                 _ if has_live_report(sample) => not_applicable("the workers report their claims"),
@@ -200,16 +227,34 @@ impl ClientWatch {
     }
 
     fn count_seen(&self, sample: &Sample, state: &QueueState) -> Reading<u64> {
-        let hidden = sample.evidence.hidden.current().filter(|hidden| hidden.sessions > 0);
-        match (&self.listeners_trouble, hidden) {
-            _ if self.is_behind_pooler => not_applicable(POOLER),
-            (Some(trouble), _) => not_applicable(&format!("can't see sessions: {trouble}")),
-            _ if state.has_had_listener => Reading::at_least(state.reconnects.seen, sample.taken_at),
-            (None, Some(hidden)) => {
-                not_applicable(&format!("other roles' sessions are hidden; ask for: {}", hidden.grant()))
-            }
-            (None, None) => not_applicable("no session is known to listen"),
+        match self.why_unseen(sample, state.has_had_listener) {
+            Some(why) => not_applicable(&why),
+            None if state.has_had_listener => Reading::at_least(state.reconnects.seen, sample.taken_at),
+            None => not_applicable("no session is known to listen"),
         }
+    }
+
+    fn count_followed(&self, queue: &Queue, sample: &Sample) -> Reading<u64> {
+        let sessions = self.listeners.followed_of(queue);
+        match self.why_unseen(sample, sessions > 0) {
+            Some(why) => not_applicable(&why),
+            None => Reading::exact(sessions, sample.taken_at),
+        }
+    }
+
+    /// Why the workers' sessions can't be followed.
+    fn why_unseen(&self, sample: &Sample, has_seen_any: bool) -> Option<String> {
+        if self.is_behind_pooler {
+            return Some(POOLER.to_owned());
+        }
+        if let Some(trouble) = &self.listeners_trouble {
+            return Some(format!("can't see sessions: {trouble}"));
+        }
+        let hidden = sample.evidence.hidden.current()?;
+        if has_seen_any || hidden.sessions == 0 {
+            return None;
+        }
+        Some(format!("other roles' sessions are hidden; ask for: {}", hidden.grant()))
     }
 
     /// Replaces the sums of the workers' reports where these say nothing.

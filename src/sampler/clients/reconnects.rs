@@ -4,11 +4,13 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::claiming::Sign;
 use super::listeners::{Listeners, are_of};
 use crate::model::{Reconnected, WorkerRow};
 use crate::queue::{Queue, WorkerPast};
 
 pub(super) const KEEP_FOR: TimeDelta = TimeDelta::minutes(10);
+const CLAIMER_REPLACED: &str = "its claiming session ended, and another began";
 const MAX_KEPT: usize = 100;
 /// A worker that uses the SQL functions reports a reconnect this soon after it listens again.
 const REPORTED_WITHIN: TimeDelta = TimeDelta::seconds(3);
@@ -23,7 +25,7 @@ struct Known {
 #[derive(Debug, Default)]
 pub(super) struct Reconnects {
     pub recent: Vec<Reconnected>,
-    /// Number of reconnects that no worker reported.
+    /// Number of reconnects of listeners that no worker reported.
     pub seen: u64,
     /// The schema is older than V16, so the SQL functions count neither reconnects nor missed jobs.
     pub is_schema_old: bool,
@@ -94,7 +96,7 @@ impl Reconnects {
         self.known = known;
     }
 
-    /// Adds the replaced listeners of this queue, unless one of the `workers` has reported the same reconnect.
+    /// Adds the replaced sessions of this queue, unless one of the `workers` has reported the same reconnect.
     pub(super) fn add_seen(
         &mut self,
         queue: &Queue,
@@ -113,9 +115,16 @@ impl Reconnects {
                     && other.away_at_most
                     && (other.at - replacement.event.at).abs() < REPORTED_WITHIN
             };
-            if are_of(&replacement.channels, queue) && !self.recent.iter().any(is_same) {
+            if self.recent.iter().any(is_same) {
+                continue;
+            }
+            if are_of(&replacement.channels, queue) {
                 self.seen += 1;
                 self.recent.push(replacement.event.clone());
+            } else if replacement.signs.contains(&Sign::of(queue).text) {
+                let mut event = replacement.event.clone();
+                event.reason.get_or_insert_with(|| CLAIMER_REPLACED.to_owned());
+                self.recent.push(event);
             }
         }
     }

@@ -5,6 +5,7 @@ mod jobs;
 mod page;
 mod queues;
 mod sessions;
+mod tiles;
 mod workers;
 
 use ratatui::buffer::Buffer;
@@ -31,15 +32,18 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    let [waiting, rates] = Layout::horizontal([Constraint::Fill(1); 2]).areas(charts);
-    flow::draw_waiting(ui, buf, waiting);
-    flow::draw_rates(ui, buf, rates);
+    flow::draw(ui, buf, charts);
     lists
 }
 
+/// The pane's share of this many columns.
+pub(super) fn width(columns: u16) -> u16 {
+    (columns / 5 * 2).min(124)
+}
+
 /// Draws the pane on the right of `area`, and returns the rest.
-fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    let width = (area.width / 5 * 2).min(124);
+pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+    let width = width(area.width);
     let pane = Rect { x: area.right() - width, width, ..area };
     let room = usize::from(pane.height.saturating_sub(2));
     let (title, mut rows) = describe(Page::new(ui, usize::from(width - 4), room));
@@ -80,6 +84,7 @@ fn describe(mut page: Page<'_>) -> (String, Rows) {
         List::Workers => app.selected_worker().map(|line| workers::worker(&mut page, line)),
         List::Sessions => app.selected_session().map(|line| sessions::session(&mut page, line)),
         List::Events => app.selected_event().map(|line| events::event(&mut page, line)),
+        List::Tiles => app.selected_tile().map(|tile| tiles::tile(&mut page, tile)),
         List::Queues => app.selected_row().map(|row| queues::row(&mut page, row)),
     };
     if title.is_none() {

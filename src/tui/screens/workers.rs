@@ -13,11 +13,9 @@ use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, filter_title};
 use crate::tui::widgets::lease::{expiry_bar, worker_state};
 use crate::tui::widgets::reading::{row_role, title_note};
-use crate::tui::widgets::vitals::draw_reasons;
 use crate::tui::{Role, Ui};
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let area = if ui.app.screen() == Screen::Workers { draw_reasons(ui, buf, area) } else { area };
     let list = ui.app.workers();
     let is_current = ui.app.list() == List::Workers;
     let border = if is_current { Role::Focus } else { Role::Border };

@@ -8,7 +8,7 @@ use super::{App, Screen, notice};
 use crate::model::{Intent, JobDetail, JobFacts, JobRow, Now};
 
 /// From this many columns, a pane beside each list shows the details of the selected row.
-const PANE_FROM: u16 = 140;
+pub(crate) const PANE_FROM: u16 = 140;
 /// From this many rows, such a terminal also has the charts below each list.
 const CHARTS_FROM: u16 = 50;
 /// A request without an answer is given up after this long.

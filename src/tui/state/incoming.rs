@@ -53,11 +53,20 @@ fn log_alerts(world: &mut World, queue: &str, changes: &[Change], now: Now) -> O
 pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option<Intent> {
     let queue = app.world.queue_or_insert(&sample.queue);
     let before = queue.sample.as_ref().map(|(before, _)| before.clone());
+    let restarts = queue.reconnects.restarts;
     queue.scale_expiry_bars(sample);
     let changes = app.world.add_sample(sample.clone(), now.mono);
     let alarm = log_alerts(&mut app.world, &sample.queue, &changes, now);
     log_changes(app, before.as_deref(), sample, now);
     log_expired(&mut app.world, before.as_deref(), sample, now);
+    if app
+        .world
+        .queues
+        .first()
+        .is_some_and(|first| first.name == sample.queue && first.reconnects.restarts > restarts)
+    {
+        app.world.log.push(now, Tone::Back, "the server restarted");
+    }
     log_reconnects(&mut app.world, before.as_deref(), sample, now);
     app.past.keep_sample(&app.world, sample, now);
     alarm

@@ -28,12 +28,14 @@ mod verdict;
 mod world;
 
 pub(super) use culprit::{Aim, aim_of};
+pub(super) use details::PANE_FROM;
 pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
 pub(super) use listing::alert_list::{AlertList, FOLD};
 pub(super) use listing::board::Board;
 pub(super) use listing::queue_lines::QueueLine;
+pub(super) use listing::tiles::Tile;
 pub use listing::{lists, selection, sessions, table};
 pub use log::events;
 pub(crate) use past::memory::Memory;

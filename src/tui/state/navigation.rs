@@ -41,6 +41,7 @@ pub(super) fn next_list(app: &mut App) {
     app.focus = match (app.list(), app.screen) {
         (List::Types, _) => List::Causes,
         (List::Causes, Screen::Overview) => List::Workers,
+        (List::Workers, Screen::Overview) => List::Tiles,
         (List::Causes, _) | (_, Screen::Overview) => List::Types,
         _ => return,
     };
@@ -125,6 +126,7 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
             let line = key.and_then(|key| app.worker_named(&key.id)).cloned();
             app.dialog = line.map(|l| Dialog::Worker(Box::new(l)));
         }
+        List::Tiles => app.dialog = Some(Dialog::Details { top: 0 }),
         List::Sessions => {
             app.dialog = app.selected_session().map(|line| Dialog::Session(Box::new(line.clone())));
         }

@@ -360,6 +360,12 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             culprit::select_for_verdict(app, action, now);
         }
         Action::Details => details::open(app, now),
+        Action::NextScreen if app.list() == List::Tiles => move_cursor(app, 1),
+        Action::PreviousScreen if app.list() == List::Tiles => move_cursor(app, -1),
+        Action::Filter | Action::Sort | Action::Reverse if app.list() == List::Tiles => {
+            app.focus = List::Types;
+            return on_action_key(app, action, now);
+        }
         Action::NextScreen => switch_screen(app, 1),
         Action::PreviousScreen => switch_screen(app, Screen::ALL.len() - 1),
         Action::Up => move_cursor(app, -1),

@@ -59,7 +59,7 @@ pub(in crate::tui) fn draw_columns(
     Sparkline::default().absent_value_symbol(" ").max(most).data(columns.iter().map(bar)).render(plot, buf);
     for (x, (value, _)) in (plot.x..plot.right()).zip(columns) {
         if value.is_some_and(|v| v > top) {
-            paint::draw_text(buf, x, plot.y, 1, "▲", ui.style(Role::Accent));
+            paint::draw_text(buf, x, plot.y, 1, "↑", ui.style(Role::Accent));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Charts of up to an hour: waiting jobs, and jobs per second.
+//! The chart of up to an hour: waiting, done and failed jobs, with marks for alerts and actions.
 
 use std::time::Duration;
 
@@ -6,11 +6,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::chart::{SCALE, draw_columns, scale};
-use super::reading::{format_count, format_reading};
 use super::time_axis;
 use crate::diagnosis::series::{Column, Curve};
-use crate::model::Reading;
-use crate::text::{age, count, rate};
+use crate::tui::screens::events::tone_style;
+use crate::tui::state::events::Tone;
 use crate::tui::{Role, Ui, paint};
 
 /// Time spans in seconds. Charts use the shortest span that covers the whole history, or else the longest span. That
@@ -48,86 +47,68 @@ fn values(columns: &[Column]) -> Vec<Option<f64>> {
     columns.iter().map(|column| column.value).collect()
 }
 
-/// Waiting jobs. The columns change colour while the oldest job is late.
-pub(in crate::tui) fn draw_waiting(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let mut title = vec![ui.piece("Waiting jobs", Role::Title)];
-    if let Some(s) = ui.app.sample() {
-        let ready = format_reading(ui, &s.counts.ready, format_count(&s.counts.ready));
-        title.push(ui.piece(format!(" · {}", ready.value), ready.role));
-        let scheduled = s.counts.scheduled.value().filter(|n| **n > 0);
-        let scheduled = scheduled.map(|n| format!("{} scheduled", s.counts.scheduled.quality().count(*n)));
-        let blocked = s.counts.blocked.as_ref().filter(|jobs| jobs.value().is_some_and(|n| *n > 0));
-        let blocked =
-            blocked.map(|jobs| format!("{} blocked", format_reading(ui, jobs, format_count(jobs)).value));
-        let mark = s.vitals.oldest_ready.quality().mark();
-        let oldest =
-            s.vitals.oldest_ready.current().copied().flatten().map(|s| format!("oldest {mark}{}", age(s)));
-        let types = ui.app.types().into_iter().filter(|line| ui.app.pause_of(&line.job_type).is_some());
-        let paused: u64 = types.filter_map(|line| line.jobs[0]).sum();
-        let paused = (paused > 0).then(|| format!("{} paused", count(paused)));
-        let more = [ready.note, paused, oldest, blocked, scheduled].into_iter().flatten();
-        title.extend(more.map(|text| ui.piece(format!(" · {text}"), Role::Dim)));
-    }
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let title = [
+        ui.piece("Waiting jobs", Role::Title),
+        ui.piece(" · done and failed per second", Role::Dim),
+        ui.piece(" · ▲ alert ◆ action", Role::Dim),
+    ];
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
-    let curves = [columns(ui, Curve::Ready, inner)];
+    let curves = [Curve::Ready, Curve::Done, Curve::Failed].map(|curve| columns(ui, curve, inner));
     draw_axis(ui, buf, inner, &curves);
-    let waiting = values(&curves[0]);
+    let [waiting, done, failed] = curves.map(|curve| values(&curve));
+    let band = Constraint::Length((inner.height / 4).max(1));
+    let [marks, backlog, of_done, of_failed] =
+        Layout::vertical([Constraint::Length(1), Constraint::Fill(1), band, band]).areas(inner);
+    draw_marks(ui, buf, marks);
+    draw_waiting(ui, buf, backlog, waiting);
+    let top = scale(&done).max(scale(&failed));
+    let bars: Vec<_> = done.into_iter().map(|rate| (rate, Role::Done)).collect();
+    draw_columns(ui, buf, of_done, ("done", top), &bars);
+    draw_failed(ui, buf, of_failed, failed, top);
+}
+
+/// The columns change colour while the oldest job is late.
+fn draw_waiting(ui: Ui<'_>, buf: &mut Buffer, area: Rect, waiting: Vec<Option<f64>>) {
     let limit = ui.app.setup().thresholds.oldest_ready_s;
-    let late = values(&columns(ui, Curve::OldestReady, inner));
-    let role =
-        |oldest: &Option<f64>| if oldest.is_some_and(|s| s > limit) { Role::Warn } else { Role::Spark };
+    let ages = columns(ui, Curve::OldestReady, area);
+    let roles = ages.iter().map(|oldest| if oldest.value > Some(limit) { Role::Warn } else { Role::Spark });
     let top = scale(&waiting).max(FEW);
-    let bars: Vec<_> = waiting.into_iter().zip(late.iter().map(role)).collect();
-    draw_columns(ui, buf, inner, ("0", top), &bars);
+    draw_columns(ui, buf, area, ("ready", top), &waiting.into_iter().zip(roles).collect::<Vec<_>>());
 }
 
-/// New and finished jobs per second, and failed attempts if there were any, on the same scale.
-pub(in crate::tui) fn draw_rates(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let now = ui.app.shown_now(ui.now).mono;
-    let mut title = Vec::new();
-    for (curve, name, role) in [
-        (Curve::Arrived, "in", Role::Arrived),
-        (Curve::Done, "done", Role::Done),
-        (Curve::Failed, "attempts fail", Role::Failed),
-    ] {
-        let value = ui.app.series().and_then(|s| s.rate(curve, now));
-        if curve == Curve::Failed && value.is_none_or(|v| v == 0.0) {
-            continue;
+fn draw_failed(ui: Ui<'_>, buf: &mut Buffer, area: Rect, failed: Vec<Option<f64>>, top: f64) {
+    // A few failures must be higher than the line that stands for none.
+    let least = top / f64::from(area.height.max(1)) / 3.9;
+    let bars = failed.into_iter().map(|value| match value {
+        Some(rate) if rate > 0.0 => (Some(rate.max(least)), Role::Failed),
+        _ => (value, Role::Dim),
+    });
+    draw_columns(ui, buf, area, ("fail", top), &bars.collect::<Vec<_>>());
+}
+
+/// Marks the columns in which an alert fired or ended, or somebody acted. In a shared column, the action shows.
+fn draw_marks(ui: Ui<'_>, buf: &mut Buffer, row: Rect) {
+    let Some(queue) = ui.app.queue() else { return };
+    let columns = f64::from(row.width.saturating_sub(SCALE));
+    let column_s = span(ui).as_secs_f64() / columns.max(1.0);
+    let now = ui.app.shown_now(ui.now);
+    let newest = (now.mono.as_secs_f64() / column_s).floor();
+    let lines = ui.app.world().log.newest().rev();
+    let mut lines: Vec<_> =
+        lines.filter(|line| line.alert.is_some() || line.tone == Tone::Action).collect();
+    lines.retain(|line| line.queue.as_ref().is_none_or(|name| *name == queue.name));
+    lines.sort_by_key(|line| line.tone == Tone::Action);
+    for line in lines {
+        let mut at_s = line.at.as_secs_f64();
+        // The monotonic clock doesn't reach back before pgwake started.
+        if line.at.is_zero() {
+            at_s = now.mono.as_secs_f64() - (now.wall - line.wall).as_seconds_f64();
         }
-        let value = value.map_or_else(|| "—".to_owned(), rate);
-        let gap = if title.is_empty() { "" } else { " · " };
-        title.push(ui.piece(format!("{gap}{value} {name}"), role));
+        let back = newest - (at_s / column_s).floor();
+        if (0.0..columns).contains(&back) {
+            let (symbol, role) = tone_style(line.tone);
+            paint::draw_text(buf, row.right() - 1 - back as u16, row.y, 1, symbol, ui.style(role));
+        }
     }
-    title.extend(missing_rate(ui).map(|why| ui.piece(format!(" · {why}"), Role::Unknown)));
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
-    let curves = [Curve::Arrived, Curve::Done, Curve::Failed].map(|curve| columns(ui, curve, inner));
-    draw_axis(ui, buf, inner, &curves);
-    let rates = curves.map(|curve| values(&curve));
-    let has_failures = rates[2].iter().flatten().any(|rate| *rate > 0.0);
-    let count = if has_failures { 3 } else { 2 };
-    // The first band gets the spare rows, so that the scale stands at the top.
-    let height = |at: u16| Constraint::Length((inner.height + count - 1 - at) / count);
-    let bands = Layout::vertical((0..count).map(height)).split(inner);
-    let top = rates.iter().map(|r| scale(r)).fold(1.0, f64::max);
-    let names = [("in", Role::Arrived), ("done", Role::Done), ("fail", Role::Failed)];
-    for ((band, rates), (name, role)) in bands.iter().zip(rates).zip(names) {
-        // A few failures must be higher than the line that stands for none.
-        let least = top / f64::from(band.height.max(1)) / 3.9;
-        let bar = |value: Option<f64>| match value {
-            Some(rate) if role == Role::Failed && rate > 0.0 => (Some(rate.max(least)), role),
-            _ if role == Role::Failed => (value, Role::Dim),
-            _ => (value, role),
-        };
-        draw_columns(ui, buf, *band, (name, top), &rates.into_iter().map(bar).collect::<Vec<_>>());
-    }
-}
-
-/// Why a rate is missing: `done: no privilege`.
-fn missing_rate(ui: Ui<'_>) -> Option<String> {
-    let flow = &ui.app.sample()?.flow;
-    let why = |name: &str, r: &Reading<f64>| match r.value() {
-        Some(_) => None,
-        None => r.trouble().map(|why| format!("{name}: {why}")),
-    };
-    why("in", &flow.arrived).or_else(|| why("done", &flow.done))
 }

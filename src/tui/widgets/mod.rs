@@ -16,6 +16,6 @@ mod report;
 pub(super) mod rows;
 pub(super) mod session;
 mod table_reading;
+pub(super) mod tiles;
 pub(super) mod time_axis;
-pub(super) mod vitals;
 pub(super) mod worker;

@@ -10,7 +10,7 @@ use crate::tui::{Role, Ui, paint};
 
 /// Seconds between two labels. The shortest that leaves room is used.
 const STEPS: [i64; 8] = [10, 30, 60, 120, 300, 600, 1200, 1800];
-const LEGEND: &str = " from the table ";
+const LEGEND: &str = " before pgwake started ";
 const NOW: &str = " now";
 
 /// `axis` is the border below the plot. The columns in `rebuilt` get dots, and a legend if there's room.

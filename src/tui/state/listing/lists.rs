@@ -6,6 +6,7 @@ use chrono::{DateTime, Utc};
 
 use super::sessions::{self, SessionLine};
 use super::table::{Row, Table};
+use super::tiles::{self, Tile};
 use crate::diagnosis::Facts;
 use crate::model::{
     Backlog, Cause, Holder, JobRow, JobState, JobTimes, Lease, LibraryWorker, Now, Pause, WorkerRow,
@@ -24,13 +25,14 @@ pub enum List {
     Sessions,
     Events,
     Queues,
+    Tiles,
 }
 
 /// Width of the lease expiry column: the bar plus the time left.
 pub const EXPIRY: usize = 16;
 
 impl List {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Types,
         Self::Causes,
         Self::Jobs,
@@ -39,6 +41,7 @@ impl List {
         Self::Sessions,
         Self::Events,
         Self::Queues,
+        Self::Tiles,
     ];
 }
 
@@ -82,6 +85,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             app.sessions = sessions::session_lines(app);
             app.lists[at].arrange(app.sessions.iter(), all);
         }
+        List::Tiles => tiles::arrange(&mut app.lists[at]),
         List::Events => app.lists[at].arrange(world.log.newest(), all),
         List::Queues => app.lists[at].arrange(app.board.lines.iter(), all),
     }
@@ -192,6 +196,14 @@ impl App {
     fn selected_index(&self, list: List) -> Option<usize> {
         let table = self.table(list);
         table.selection.key().and(table.order.get(table.selection.row()).copied())
+    }
+
+    /// `None` unless the tiles have the focus.
+    pub(crate) fn selected_tile(&self) -> Option<Tile> {
+        if self.list() != List::Tiles {
+            return None;
+        }
+        Tile::ALL.get(self.table(List::Tiles).selection.row()).copied()
     }
 
     pub(crate) fn selected_job(&self) -> Option<&JobRow> {

@@ -9,3 +9,4 @@ pub(super) mod seen_types;
 pub mod selection;
 pub mod sessions;
 pub mod table;
+pub(super) mod tiles;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::{Change, Level};
+use crate::diagnosis::{Change, Level, is_server_wide};
 use crate::export::{event_text, found_text};
 use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, WorkerEvent};
 use crate::text::count;
@@ -38,6 +38,8 @@ pub struct Line {
     pub text: String,
     pub times: u64,
     pub alert: Option<&'static str>,
+    /// The queue of an alert or an action, unless it concerns all.
+    pub(in crate::tui) queue: Option<String>,
     /// Queue and id of the job that the line is about.
     pub job: Option<(String, String)>,
     /// Whether it's an action that wasn't done in this dashboard.
@@ -91,6 +93,7 @@ impl Log {
         self.add(now, tone, text, None);
         if let Some(line) = self.lines.back_mut() {
             line.alert = Some(alert.name);
+            line.queue = (!is_server_wide(alert)).then(|| queue.to_owned());
         }
     }
 
@@ -106,7 +109,14 @@ impl Log {
     }
 
     /// Adds somebody else's action, or adds its jobs to a line from the same minute with the same key.
-    pub(super) fn insert_sum(&mut self, when: Now, key: String, jobs: u64, text: impl Fn(u64) -> String) {
+    pub(super) fn insert_sum(
+        &mut self,
+        when: Now,
+        queue: &str,
+        key: String,
+        jobs: u64,
+        text: impl Fn(u64) -> String,
+    ) {
         let is_near =
             |line: &&mut Line| (when.wall - line.wall).abs().to_std().is_ok_and(|d| d <= FOLD_WITHIN);
         for line in self.lines.iter_mut().rev().filter(is_near) {
@@ -116,8 +126,15 @@ impl Log {
                 return;
             }
         }
-        let line = self.insert(when, Tone::Action, text(jobs));
-        (line.is_by_other, line.fold) = (true, Some(Fold { key, jobs }));
+        self.insert_action(when, queue, text(jobs)).fold = Some(Fold { key, jobs });
+    }
+
+    /// Adds somebody else's action.
+    pub(super) fn insert_action(&mut self, when: Now, queue: &str, text: String) -> &mut Line {
+        let line = self.insert(when, Tone::Action, text);
+        line.is_by_other = true;
+        line.queue = Some(queue.to_owned());
+        line
     }
 
     /// Whether an action of this dashboard, whose line starts like this, ended lately.
@@ -136,7 +153,7 @@ impl Log {
         let (alert, job, fold) = (None, None, None);
         self.lines.insert(
             place,
-            Line { seq, wall, at, tone, text, times: 1, alert, job, is_by_other: false, fold },
+            Line { seq, wall, at, tone, text, times: 1, alert, queue: None, job, is_by_other: false, fold },
         );
         &mut self.lines[place]
     }
@@ -214,7 +231,12 @@ impl Log {
             ActionEvent::Refused { what, why } => (Tone::Bad, refusal_text(what, why)),
             ActionEvent::Other(event) => (Tone::Info, format!("recorded by another version: {event}")),
         };
-        self.push(now, tone, text);
+        let line = self.add_at(self.lines.len(), now, tone, text);
+        if let ActionEvent::Ended(ended) = event
+            && !ended.queue.is_empty()
+        {
+            line.queue = Some(ended.queue.clone());
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use crate::model::{Audited, LastHour, Now, Pause, Sample};
 use crate::tui::state::App;
 
 /// Marks a line that was rebuilt from the tables.
-const FROM_TABLE: &str = " (from the table)";
+const FROM_TABLE: &str = " (before pgwake started)";
 /// An entry in this person's name is the echo of an action here if it arrives within this time.
 const ECHO: Duration = Duration::from_secs(20);
 
@@ -75,17 +75,14 @@ fn log_pauses(app: &mut App, before: Option<&Sample>, sample: &Sample, now: Now)
         if !is_echo(app, "paused", pause) {
             let note = if before.is_none() { FROM_TABLE } else { "" };
             let text = format!("{}: {}{note}", sample.queue, describe_pause(pause));
-            app.world
-                .log
-                .insert(moment(pause.since, sample.taken_at, now), Tone::Action, text)
-                .is_by_other = true;
+            app.world.log.insert_action(moment(pause.since, sample.taken_at, now), &sample.queue, text);
         }
     }
     for pause in was.iter().filter(|pause| lacks(is, pause)) {
         if !is_echo(app, "resumed", pause) {
             let text =
                 format!("{}: {} resumed; the table doesn't say by whom", sample.queue, paused_jobs(pause));
-            app.world.log.insert(now, Tone::Action, text).is_by_other = true;
+            app.world.log.insert_action(now, &sample.queue, text);
         }
     }
 }
@@ -100,6 +97,6 @@ pub(in crate::tui::state) fn on_audited(app: &mut App, entries: &[Audited], now:
         }
         let key = format!("{} {:?} {} {}", entry.queue, entry.action, entry.operator, entry.reason);
         let text = |jobs| format!("{}: {}", entry.queue, describe_audited(entry, jobs));
-        app.world.log.insert_sum(moment(entry.at, server_now, now), key, entry.jobs, text);
+        app.world.log.insert_sum(moment(entry.at, server_now, now), &entry.queue, key, entry.jobs, text);
     }
 }

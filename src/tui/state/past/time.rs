@@ -95,6 +95,7 @@ impl Past {
         world.log.forget_after(at);
         for queue in &mut world.watch.queues {
             queue.series.forget_after(at);
+            queue.reconnects.forget_after(at);
             let was = self.samples.get(&queue.name).and_then(|h| h.at::<SavedSample>(at));
             queue.sample = was.as_ref().map(|w| (Arc::new(w.0.sample.clone()), w.1));
             queue.alerts = QueueAlerts::default();
@@ -162,5 +163,5 @@ pub(in crate::tui::state) fn next_chart_span(app: &mut App, now: Now) {
         Some(_) => (None, "all that's known, up to an hour"),
     };
     app.chart_span = span;
-    notice(app, format!("the charts show {text}"), now);
+    notice(app, format!("the chart shows {text}"), now);
 }

@@ -1,0 +1,184 @@
+//! The details of a tile: its figures in full, what they mean, and why one is unknown.
+
+use super::page::Page;
+use crate::config::keys::Action;
+use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
+use crate::export::reconnect_text;
+use crate::model::{Reading, Sample, Screen};
+use crate::text::{age, count, counted, millis, percent, rate};
+use crate::tui::Role;
+use crate::tui::state::Tile;
+use crate::tui::widgets::reading::{format_count, format_reading, whole_seconds};
+use crate::tui::widgets::rows::push_field;
+use crate::tui::widgets::tiles::{claimed, named_holders, paused_jobs};
+
+const MOST_LISTED: usize = 20;
+
+pub(super) fn tile(page: &mut Page<'_>, tile: Tile) -> String {
+    let app = page.ui.app;
+    if let Some((facts, watched)) = app.finding_facts(page.ui.now).zip(app.queue()) {
+        match tile {
+            Tile::Queue => queue(page, facts),
+            Tile::Oldest => oldest(page, facts),
+            Tile::Leases => leases(page, facts),
+            Tile::Claims => claims(page, facts),
+            Tile::Reconnects => reconnects(page, facts.sample, &watched.reconnects),
+        }
+    } else {
+        page.text("No sample has arrived yet.", Role::Unknown);
+    }
+    tile.name().to_owned()
+}
+
+fn figure<T>(page: &mut Page<'_>, name: &str, reading: &Reading<T>, show: impl Fn(&T) -> String) {
+    let shown = format_reading(page.ui, reading, show);
+    let text = match shown.note {
+        Some(note) if reading.value().is_some() => format!("{} ({note})", shown.value),
+        Some(note) => format!("— {note}"),
+        None => shown.value,
+    };
+    push_field(page.ui, &mut page.rows, name, &text, shown.role, page.cells);
+}
+
+fn explain(page: &mut Page<'_>, text: &str) {
+    page.gap();
+    page.text(text, Role::Dim);
+}
+
+fn point_to(page: &mut Page<'_>, screen: Screen, what: &str) {
+    let ui = page.ui;
+    let key = ui.app.keys().key_text(Action::Show(screen));
+    if !key.is_empty() {
+        page.gap();
+        page.rows.push(vec![ui.piece(key, Role::Key), ui.piece(format!(" {what}"), Role::Dim)]);
+    }
+}
+
+fn queue(page: &mut Page<'_>, facts: Facts<'_>) {
+    let Sample { counts, vitals, .. } = facts.sample;
+    let usual = [
+        ("ready", &counts.ready),
+        ("scheduled", &counts.scheduled),
+        ("running", &counts.running),
+        ("failed", &counts.failed),
+    ];
+    for (name, jobs) in usual.into_iter().chain(counts.optional().map(|(state, jobs)| (state.word(), jobs)))
+    {
+        figure(page, name, jobs, format_count(jobs));
+    }
+    if let paused @ 1.. = paused_jobs(page.ui) {
+        page.fields([("paused", count(paused))]);
+    }
+    let limit = facts.limits.queue_usage_warn * 100.0;
+    figure(page, "NOTIFY", &vitals.queue_usage, |share| {
+        format!("{} full (limit {limit:.0}%)", percent(*share))
+    });
+    explain(
+        page,
+        "All databases share the server's NOTIFY queue. When it's full, commits that notify fail.",
+    );
+    point_to(page, Screen::Jobs, "jobs by type");
+}
+
+fn oldest(page: &mut Page<'_>, facts: Facts<'_>) {
+    let sample = facts.sample;
+    figure(page, "has waited", &sample.vitals.oldest_ready, |s| s.map_or("no job waits".to_owned(), age));
+    page.fields([("limit", whole_seconds(facts.limits.oldest_ready_s))]);
+    figure(page, "next due in", &sample.next_scheduled, |s| {
+        s.map_or("nothing is scheduled".to_owned(), age)
+    });
+    explain(page, "The age of the backlog: how long the oldest due job has been waiting for a worker.");
+    point_to(page, Screen::Jobs, "the oldest job of each type");
+}
+
+fn leases(page: &mut Page<'_>, facts: Facts<'_>) {
+    let sample = facts.sample;
+    figure(page, "held", &sample.counts.running, format_count(&sample.counts.running));
+    figure(page, "holders", &sample.holders, |all| match named_holders(sample) {
+        0 if !all.is_empty() => "the table names no worker".to_owned(),
+        holders => count(holders),
+    });
+    let reading = facts.lease_counts();
+    if let Some(leases) = reading.value() {
+        page.fields([
+            ("abandoned", format!("{}: the worker is gone", count(leases.orphaned))),
+            ("expired", format!("{}: the lease has ended, but its worker may live", count(leases.expired))),
+            ("long", format!("{}: held far longer than usual, or than allowed", count(leases.long))),
+        ]);
+        if leases.undated > 0 {
+            page.fields([(
+                "age unknown",
+                format!("{}: the table records no start", count(leases.undated)),
+            )]);
+        }
+    }
+    if reading.is_bound() {
+        explain(page, "Not all leases were read, so more may be stuck.");
+    }
+    point_to(page, Screen::Leases, "each lease");
+}
+
+fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
+    let Sample { vitals, clients, .. } = facts.sample;
+    let claimed = claimed(page.ui);
+    figure(page, "claimed", &claimed, |jobs| format!("{}: jobs that workers took", rate(*jobs)));
+    let needs = facts.limits.claim_success * 100.0;
+    figure(page, "success", &vitals.claim_success, |share| match share {
+        Some(share) => {
+            format!("{} of the last minute's claims got jobs (needs {needs:.0}%)", percent(*share))
+        }
+        None => "no claims in the last minute".to_owned(),
+    });
+    if vitals.claim_success.value().is_some() {
+        figure(page, "refused", &vitals.claim_errors, |share| share.map_or("none".to_owned(), percent));
+        figure(page, "99% within", &vitals.claim_p99_ms, |ms| millis(*ms));
+    } else {
+        figure(page, "statements", &clients.claims, |claims| match claims.jobs_per_claim {
+            Some(jobs) => format!("{}, with {jobs:.1} jobs per claim", rate(claims.per_second)),
+            None => rate(claims.per_second),
+        });
+    }
+    explain(page, "A claim is a worker's request for due jobs. A job that fails later was still claimed.");
+    point_to(page, Screen::Workers, "each worker");
+}
+
+fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
+    let app = page.ui.app;
+    let since = app.clock(all.since.unwrap_or(sample.taken_at));
+    page.fields([
+        ("in all", format!("{} since pgwake started at {since}", count(all.total()))),
+        ("server", counted(all.restarts, "restart")),
+        ("pgwake", counted(all.own, "other reconnect")),
+        ("workers", counted(all.of_workers, "reconnect")),
+    ]);
+    if let Some(Some(seconds)) = sample.vitals.recovery_p95.current() {
+        page.fields([(
+            "recovery",
+            format!("workers claimed again within {}, 95% of the time", age(*seconds)),
+        )]);
+    }
+    if sample.vitals.reconnects.exact_value().is_none() {
+        figure(page, "watching", &sample.clients.followed, |sessions| match sessions {
+            0 => "no open session is known to listen or to keep claiming".to_owned(),
+            _ => format!("{} seen to listen or to claim", counted(*sessions, "session")),
+        });
+    }
+    page.heading("Lost connections of the whole database");
+    page.fields(all.lost.map(|lost| ("lately", format!("{} since pgwake started", count(lost)))));
+    figure(page, "on record", &sample.clients.lost, |lost| {
+        let [abandoned, killed, fatal] = [lost.abandoned, lost.killed, lost.fatal].map(count);
+        format!("{abandoned} abandoned by the client, {killed} killed, {fatal} by fatal errors")
+    });
+    if !all.recent.is_empty() {
+        page.heading("The newest reconnects");
+    }
+    for one in all.recent.iter().rev().take(MOST_LISTED) {
+        let text = match &one.of {
+            ReconnectOf::Server => "the server restarted".to_owned(),
+            ReconnectOf::Pgwake => "pgwake reconnected".to_owned(),
+            ReconnectOf::Worker(event) => reconnect_text(event),
+        };
+        push_field(page.ui, &mut page.rows, &app.clock(one.at), &text, Role::Text, page.cells);
+    }
+    point_to(page, Screen::Events, "all events");
+}

@@ -1,0 +1,250 @@
+//! The two lines of each tile.
+
+use std::time::Duration;
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::diagnosis::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
+use crate::diagnosis::series::Curve;
+use crate::diagnosis::{FINDINGS, Facts, Level, Verdict};
+use crate::model::{Quality, Reading, Sample};
+use crate::text::{age, count, counted, percent, rate, wrap};
+use crate::tui::paint::level_symbol;
+use crate::tui::state::Tile;
+use crate::tui::widgets::chart::spark;
+use crate::tui::widgets::reading::{format_count, format_reading, whole_seconds};
+use crate::tui::{Role, Ui};
+
+/// The time that one cell of a trend stands for.
+const TREND_STEP: Duration = Duration::from_secs(5);
+
+pub(super) struct Line {
+    /// The longest first. The first that fits is shown.
+    pub wordings: Vec<String>,
+    pub role: Role,
+}
+
+impl Line {
+    fn new<T: Into<String>>(wordings: impl IntoIterator<Item = T>, role: Role) -> Self {
+        Self { wordings: wordings.into_iter().map(Into::into).collect(), role }
+    }
+
+    /// Gives a bad figure its mark and colour.
+    fn marked(self, level: Level) -> Self {
+        if level < Level::Warn {
+            return self;
+        }
+        let symbol = level_symbol(level);
+        Self::new(self.wordings.iter().map(|text| format!("{symbol} {text}")), Role::for_level(level))
+    }
+}
+
+pub(super) fn lines(ui: Ui<'_>, tile: Tile, cells: usize) -> [Line; 2] {
+    let Some(facts) = ui.app.finding_facts(ui.now) else {
+        return [Line::new(["—"], Role::Unknown), Line::new(["no data yet", "no data"], Role::Unknown)];
+    };
+    match tile {
+        Tile::Queue => queue(ui, facts),
+        Tile::Oldest => oldest(ui, facts, cells),
+        Tile::Leases => leases(ui, facts, cells),
+        Tile::Claims => claims(ui, facts, cells),
+        Tile::Reconnects => reconnects(ui, facts.sample),
+    }
+}
+
+fn queue(ui: Ui<'_>, facts: Facts<'_>) -> [Line; 2] {
+    let Sample { counts, vitals, .. } = facts.sample;
+    let ready = format_reading(ui, &counts.ready, format_count(&counts.ready));
+    let mut first = Line::new([format!("{} ready", ready.value), ready.value], ready.role);
+    for more in other_waiting(ui, facts.sample) {
+        first.wordings.insert(0, format!("{} · {more}", first.wordings[0]));
+    }
+    let usage = format_reading(ui, &vitals.queue_usage, |share| percent(*share)).value;
+    let whole = format_reading(ui, &vitals.queue_usage, |share| format!("{:.0}%", share * 100.0)).value;
+    let is_beyond =
+        vitals.queue_usage.current().is_some_and(|share| *share > facts.limits.queue_usage_warn);
+    let wordings = [
+        format!("NOTIFY queue {usage}"),
+        format!("NOTIFY {usage}"),
+        format!("NOTIFY {whole}"),
+        "NOTIFY".to_owned(),
+    ];
+    let second = Line::new(wordings, Role::Dim).marked(level(ui, facts, QUEUE_USAGE, is_beyond));
+    [first, if is_beyond { second } else { note_or(ready.note, second) }]
+}
+
+/// `12 paused`, `3 blocked`, `40 scheduled`.
+fn other_waiting(ui: Ui<'_>, sample: &Sample) -> Vec<String> {
+    let mut all = Vec::new();
+    if let paused @ 1.. = paused_jobs(ui) {
+        all.push(format!("{} paused", count(paused)));
+    }
+    for (word, jobs) in
+        [("blocked", sample.counts.blocked.as_ref()), ("scheduled", Some(&sample.counts.scheduled))]
+    {
+        if let Some(jobs) = jobs
+            && jobs.value() > Some(&0)
+        {
+            all.push(format!("{} {word}", format_reading(ui, jobs, format_count(jobs)).value));
+        }
+    }
+    all
+}
+
+pub(in crate::tui) fn paused_jobs(ui: Ui<'_>) -> u64 {
+    let Some(ready) = ui.app.backlog().and_then(|backlog| backlog.ready.value()) else { return 0 };
+    let types = ready.types.iter().chain(&ready.beyond);
+    types.filter(|it| ui.app.pause_of(&it.job_type).is_some()).map(|it| it.jobs).sum()
+}
+
+fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
+    let reading = &facts.sample.vitals.oldest_ready;
+    let limit_s = facts.limits.oldest_ready_s;
+    let text = format_reading(ui, reading, |oldest| age(oldest.unwrap_or(0.0)));
+    let first = match reading.value() {
+        None => return unknown(text.note, cells),
+        Some(None) if reading.is_bound() => Line::new(["none found"], Role::Unknown),
+        Some(None) => Line::new(["no job waits"], text.role),
+        Some(Some(seconds)) => {
+            let with_limit = format!("{} of {}", text.value, whole_seconds(limit_s));
+            Line::new([with_limit, text.value], text.role).marked(level(
+                ui,
+                facts,
+                OLDEST,
+                *seconds > limit_s,
+            ))
+        }
+    };
+    [first, note_or(text.note, trend(ui, Curve::OldestReady, limit_s, cells))]
+}
+
+fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
+    let running = &facts.sample.counts.running;
+    let text = format_reading(ui, running, format_count(running));
+    if running.value().is_none() {
+        return unknown(text.note, cells);
+    }
+    let held = text.value;
+    let mut wordings = Vec::new();
+    if let holders @ 1.. = named_holders(facts.sample) {
+        let mark = if facts.sample.activity.are_leases_cut { "≥" } else { "" };
+        wordings.push(format!("{held} held by {mark}{}", counted(holders, "worker")));
+        wordings.push(format!("{held} held by {mark}{holders}"));
+        wordings.push(format!("{held} by {mark}{holders}"));
+    }
+    wordings.extend([format!("{held} held"), held]);
+    [Line::new(wordings, text.role), note_or(text.note, stuck_leases(facts))]
+}
+
+pub(in crate::tui) fn named_holders(sample: &Sample) -> u64 {
+    sample.holders.value().into_iter().flatten().filter(|holder| !holder.name.is_empty()).count() as u64
+}
+
+fn stuck_leases(facts: Facts<'_>) -> Line {
+    let reading = facts.lease_counts();
+    let Some(leases) = reading.current() else {
+        return Line::new(reading.trouble().map(|why| format!("— {why}")), Role::Unknown);
+    };
+    let quality = reading.quality();
+    let mut kinds = Vec::new();
+    for (number, word) in
+        [(leases.orphaned, "abandoned"), (leases.expired, "expired"), (leases.long, "long")]
+    {
+        if number > 0 {
+            kinds.push(format!("{} {word}", quality.count(number)));
+        }
+    }
+    if !kinds.is_empty() {
+        let all = quality.count(leases.abandoned() + leases.long);
+        return Line::new([kinds.join(", "), format!("{all} stuck"), all], Role::Warn).marked(Level::Warn);
+    }
+    if quality != Quality::Exact {
+        return Line::new(["none found stuck", "not all read", "part read"], Role::Dim);
+    }
+    if leases.undated > 0 {
+        return Line::new(["ages unknown", "no ages"], Role::Dim);
+    }
+    Line::new(["0 abandoned, 0 long", "0 stuck"], Role::Dim)
+}
+
+/// Jobs claimed per second. Once the samples stop, it's the last known rate.
+pub(in crate::tui) fn claimed(ui: Ui<'_>) -> Reading<f64> {
+    let Some(queue) = ui.app.queue() else { return Reading::default() };
+    let Some((sample, arrived)) = &queue.sample else { return Reading::default() };
+    queue.series.claimed(sample, *arrived)
+}
+
+fn claims(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
+    let claimed = claimed(ui);
+    let speed = format_reading(ui, &claimed, |jobs| rate(*jobs));
+    let per_second = Line::new([format!("{} claimed", speed.value), speed.value], speed.role);
+    let success = &facts.sample.vitals.claim_success;
+    if let Some(share) = success.value() {
+        let text = format_reading(ui, success, |share| percent(share.unwrap_or(0.0)));
+        let Some(share) = share else {
+            return [Line::new(["no claims"], text.role), note_or(text.note, per_second)];
+        };
+        let wordings = [format!("{} succeed", text.value), format!("{} ok", text.value), text.value];
+        let level = level(ui, facts, CLAIM_SUCCESS, *share < facts.limits.claim_success);
+        return [Line::new(wordings, text.role).marked(level), note_or(text.note, per_second)];
+    }
+    if let Some(jobs) = facts.sample.clients.claims.current().and_then(|claims| claims.jobs_per_claim) {
+        let wordings = [" jobs per claim", "/claim", " each"].map(|unit| format!("~{jobs:.1}{unit}"));
+        return [per_second, Line::new(wordings, Role::Text)];
+    }
+    if claimed.value().is_none() {
+        return unknown(speed.note, cells);
+    }
+    [per_second, note_or(speed.note, trend(ui, Curve::Claimed, 1.0, cells))]
+}
+
+fn reconnects(ui: Ui<'_>, sample: &Sample) -> [Line; 2] {
+    let all = ui.app.queue().map(|queue| &queue.reconnects);
+    let total = count(all.map_or(0, |all| all.total()));
+    // Workers that don't report may reconnect unseen.
+    let is_whole = sample.vitals.reconnects.exact_value().is_some();
+    let first = Line::new([if is_whole { total } else { format!("{total} seen") }], Role::Text);
+    if let Some(last) = all.and_then(|all| all.last_at()) {
+        let time = time_or_day(ui, last, sample);
+        return [first, Line::new([format!("the last at {time}"), format!("at {time}")], Role::Dim)];
+    }
+    let time = time_or_day(ui, all.and_then(|all| all.since).unwrap_or(sample.taken_at), sample);
+    [first, Line::new([format!("since {time}"), format!("from {time}")], Role::Dim)]
+}
+
+fn time_or_day(ui: Ui<'_>, at: DateTime<Utc>, sample: &Sample) -> String {
+    let format = if sample.taken_at - at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
+    (at + TimeDelta::seconds(ui.app.setup().utc_offset_s.into())).format(format).to_string()
+}
+
+/// The reason takes both lines.
+fn unknown(why: Option<String>, cells: usize) -> [Line; 2] {
+    let mut rows = wrap(&format!("— {}", why.unwrap_or_default()), cells).into_iter();
+    let first = Line::new(rows.next(), Role::Unknown);
+    [first, Line::new([rows.collect::<Vec<_>>().join(" ")], Role::Unknown)]
+}
+
+/// The reason why a figure is old or missing takes the place of the second line.
+fn note_or(note: Option<String>, line: Line) -> Line {
+    note.map_or(line, |note| Line::new([note], Role::Unknown))
+}
+
+/// A full cell stands for `least`, or for the peak if that's higher.
+fn trend(ui: Ui<'_>, curve: Curve, least: f64, cells: usize) -> Line {
+    let now = ui.app.shown_now(ui.now).mono;
+    let series = ui.app.series();
+    let columns =
+        series.map(|s| s.columns(curve, cells.saturating_sub(1), TREND_STEP, now)).unwrap_or_default();
+    let full = columns.iter().flatten().copied().fold(least, f64::max);
+    Line::new([spark(&columns, full)], Role::Spark)
+}
+
+fn level(ui: Ui<'_>, facts: Facts<'_>, figure: &str, is_beyond_limit: bool) -> Level {
+    if ui.app.is_stale(ui.now) {
+        return Level::Unknown;
+    }
+    let findings = FINDINGS.iter().filter(|finding| finding.rates(figure));
+    let bad = findings.filter(|finding| finding.judge(facts).verdict == Verdict::Bad);
+    // A finding may tolerate a harmless value. The tile still marks it.
+    bad.map(|finding| finding.level).max().unwrap_or(if is_beyond_limit { Level::Warn } else { Level::Ok })
+}
