@@ -98,7 +98,7 @@ impl<'a> Facts<'a> {
         Some((all.max_by(f64::total_cmp)?, is_usual))
     }
 
-    pub(super) fn usual_run(&self, job_type: &str) -> Option<f64> {
+    pub(crate) fn usual_run(&self, job_type: &str) -> Option<f64> {
         if let Some((seconds, true)) = self.longest_run(job_type) {
             return Some(seconds);
         }

@@ -28,6 +28,7 @@ mod run_count;
 pub mod runbook;
 mod second_run;
 pub mod series;
+pub(crate) mod sick;
 mod since;
 mod standstill;
 pub(crate) mod stuck;

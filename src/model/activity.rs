@@ -174,9 +174,17 @@ impl Attempts {
     /// Failures that are older than this many seconds are history, unless their jobs wait for a retry.
     pub(crate) const LATELY_S: f64 = 300.0;
 
+    /// At most this many types are read.
+    pub(crate) const MAX_TYPES: i64 = 200;
+
+    /// The seconds that [`Outcomes::just_now`] covers.
+    pub(crate) fn rate_span_s(&self) -> f64 {
+        self.reach_s.map_or(Self::RATE_SPAN_S, |reach| reach.min(Self::RATE_SPAN_S))
+    }
+
     /// `None` if successes leave no trace, or if the rows that were read cover less than a second.
     pub(crate) fn rates(&self) -> Option<TableRates> {
-        let span = self.reach_s.map_or(Self::RATE_SPAN_S, |reach| reach.min(Self::RATE_SPAN_S));
+        let span = self.rate_span_s();
         let Tally { succeeded, failed } = self.all.just_now;
         (self.has_successes && span >= 1.0).then(|| TableRates {
             done: succeeded as f64 / span,

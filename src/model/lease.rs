@@ -138,6 +138,11 @@ impl Lease {
         self.since.or(self.run.first_seen)
     }
 
+    /// If not, the job may have started long before [`Lease::known_start`].
+    pub(crate) fn is_start_known(&self) -> bool {
+        self.since.is_some() || self.run.is_start_seen
+    }
+
     pub(crate) fn known_run_s(&self, server_now: DateTime<Utc>) -> Option<f64> {
         Some((server_now - self.known_start()?).as_seconds_f64())
     }
@@ -160,4 +165,11 @@ pub struct Holder {
     pub heartbeat: Option<DateTime<Utc>>,
     /// Pid of a session whose application_name contains the worker's name.
     pub backend: Option<i32>,
+}
+
+impl Holder {
+    /// Whether this is a worker's name. Where a table has none, its profile gives a description, such as `a worker of mail`.
+    pub(crate) fn is_name(holder: &str) -> bool {
+        !holder.is_empty() && !["a ", "an ", "no ", "lease "].iter().any(|start| holder.starts_with(start))
+    }
 }

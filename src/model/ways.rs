@@ -36,6 +36,8 @@ pub struct Ways {
     /// Whether a running worker may have no session, so that missing sessions prove nothing.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub may_disconnect: bool,
+    #[serde(skip_serializing_if = "Unrecorded::is_nothing")]
+    pub unrecorded: Unrecorded,
     /// The actions that the profile doesn't offer.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<JobAction>,
@@ -78,6 +80,26 @@ impl Ways {
             (is_type, name.map(str::len), limits.queue.len())
         };
         fitting.max_by_key(narrowness).and_then(of)
+    }
+}
+
+/// Parts of a job that the profile has no place for. Lists leave out their columns.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Unrecorded {
+    pub types: bool,
+    pub attempts: bool,
+    pub errors: bool,
+    /// How long finished jobs waited and ran.
+    pub times: bool,
+    pub failed_jobs: bool,
+    pub scheduled_jobs: bool,
+}
+
+impl Unrecorded {
+    fn is_nothing(&self) -> bool {
+        *self == Self::default()
     }
 }
 

@@ -112,7 +112,7 @@ fn the_demo_has_a_dozen_databases_and_two_of_them_are_in_trouble() {
     wait_for_row(&screen, &["24 queues in 12 databases"]);
     wait_for_row(&screen, &["billing_eu / jobs", "no worker alive"]);
     wait_for_row(&screen, &["shop_5 / jobs", "ready rows are locked"]);
-    wait_for_row(&screen, &["+ 22 healthy queues"]);
+    wait_for_row(&screen, &["- 22 healthy queues"]);
     screen.press("q");
     assert_eq!(screen.end().0, 0);
 }

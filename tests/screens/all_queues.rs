@@ -124,9 +124,9 @@ fn rows_keep_their_places_while_a_person_reads() {
     press(&mut watched.app, Key::Home);
     watched.read("t007", sample("jobs", END, 252.0));
     assert_eq!(watched.show(1.0), [Intent::Alarm]);
-    assert_eq!(watched.names(), ["t003", "t007"], "the new problem is there, but moves no row");
+    assert_eq!(watched.names()[..2], ["t003", "t007"], "the new problem is there, but moves no row");
     watched.show(16.0);
-    assert_eq!(watched.names(), ["t007", "t003"]);
+    assert_eq!(watched.names()[..2], ["t007", "t003"]);
     let place = Place { target: "t003".to_owned(), queue: String::new() };
     assert_eq!(
         press(&mut watched.app, Key::Enter),
@@ -136,9 +136,11 @@ fn rows_keep_their_places_while_a_person_reads() {
 }
 
 #[test]
-fn healthy_rows_are_folded_until_they_are_asked_for() {
+fn healthy_rows_fill_the_room_until_they_are_folded() {
     let mut watched = Watched::new(6);
     watched.show(0.0);
+    assert_eq!(watched.names().len(), 6);
+    press(&mut watched.app, Key::Enter);
     assert_shows(&watched.app, SMALL, &["+ 6 healthy queues"]);
     assert_eq!(watched.names(), [""; 0]);
     keys(&mut watched.app, "/t004");

@@ -135,15 +135,15 @@ fn keys_act_on_the_selected_row_of_every_list() {
         other => panic!("{other:?}"),
     };
     assert_eq!(paused(&keys(&mut scene(|_| {}), "fz")), "invoice.render");
-    assert_eq!(paused(&keys(&mut dead_workers(), "3z")), "invoice.render");
+    assert_eq!(paused(&keys(&mut dead_workers(), "3Gz")), "invoice.render");
     let payload = Intent::Job { queue: "jobs".into(), id: "1".into(), payload: true };
-    assert_eq!(keys(&mut dead_workers(), "3v"), [payload]);
+    assert_eq!(keys(&mut dead_workers(), "3Gv"), [payload]);
     let of_type = matched(&keys(&mut scene(|_| {}), "2/invoice\na"));
     assert_eq!(of_type.job_type.as_deref(), Some("key of invoice.render"));
     assert_eq!(keys(&mut scene(|_| {}), "fA"), [], "all jobs of the list isn't the selected cause");
 
     let mut app = scene(|_| {});
-    keys(&mut app, "2\n");
+    keys(&mut app, "2j\n");
     let jobs = jobs_of_mail(END);
     let running = Which::Job(jobs.jobs.value().unwrap()[0].id.clone());
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs)));

@@ -12,6 +12,7 @@ mod fixtures;
 mod health;
 mod help;
 mod incidents;
+mod lists;
 mod mouse;
 mod operation;
 mod overview;

@@ -106,7 +106,8 @@ fn the_cursor_stays_on_a_type_that_was_acted_on() {
     keys(&mut app, "z");
     press(&mut app, Key::Esc);
     let mut counts = some_backlog(END + 1);
-    counts.ready = looked(END + 1, false, &[("another", 9_999, Some(1.0)), (name.as_str(), 1, Some(1.0))]);
+    counts.ready =
+        looked(END + 1, false, &[("another", 9_999, Some(900.0)), (name.as_str(), 1, Some(1.0))]);
     send(&mut app, END as f64 + 1.0, Event::Backlog(Box::new(counts)));
     assert_eq!(app.types()[0].job_type, "another");
     assert_eq!(app.selected_type().unwrap().job_type, name);
@@ -332,10 +333,10 @@ fn the_log_follows_the_newest_line_until_the_cursor_moves() {
 #[test]
 fn a_filter_keeps_the_selection_and_lasts_until_esc() {
     let mut app = busy();
-    keys(&mut app, "3jjj/er-4");
+    keys(&mut app, "3G/er-4");
     assert!(app.is_typing());
     assert_eq!(app.leases().len(), 4);
-    assert!(app.table(List::Leases).selection.key().is_some(), "4741 matches and stays selected");
+    assert!(app.table(List::Leases).selection.key().is_some(), "4742 matches and stays selected");
     press(&mut app, Key::Enter);
     assert!(!app.is_typing());
     // Letters act as keys again. The filter survives new samples and a visit to another screen.
@@ -449,7 +450,7 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     let mut app = connected(shown);
     send(&mut app, 1.0, Event::Backlog(Box::new(some_backlog(1))));
     send(&mut app, 1.0, Event::Sample(Box::new(quiet(1))));
-    keys(&mut app, "2");
+    keys(&mut app, "2j");
     press(&mut app, Key::Enter);
     send(&mut app, 2.0, Event::Jobs(Box::new(jobs_of_mail(2))));
     assert_eq!(press(&mut app, Key::Enter), [ask(true)]);

@@ -15,6 +15,8 @@ fn types_that_were_counted_earlier_say_so_when_the_total_differs() {
     let mut app = connected(setup());
     send(&mut app, END as f64 - 2.0, Event::Backlog(Box::new(no_backlog(END - 2))));
     send(&mut app, END as f64, Event::Sample(Box::new(flowing(END, 3.0, 3.0, 26))));
+    assert_shows(&app, (80, 24), &["Jobs · counted 2s ago"]);
+    keys(&mut app, "2");
     assert_shows(&app, (80, 24), &["Jobs by type · 0 ready 2s ago, 26 now"]);
 }
 

@@ -6,7 +6,7 @@ use tokio_postgres::types::Type;
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
 use crate::model::{
     Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, OnFailure, Overdue,
-    Repeater, Repeats, Unclaimable, Ways,
+    Repeater, Repeats, Unclaimable, Unrecorded, Ways,
 };
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::NO_TIME;
@@ -48,6 +48,14 @@ impl Queue {
             lease_assumption: self.profile().lease_assumption(),
             lacks_due_times: self.lacks_due_times(),
             may_disconnect: is_foreign && !library.keeps_connection,
+            unrecorded: Unrecorded {
+                types: library.job.kind.is_none() && library.job.queue.is_none(),
+                attempts: library.job.attempts.is_none(),
+                errors: library.job.error.is_none(),
+                times: library.job.started_at.is_none() || !library.states.contains_key(&JobState::Done),
+                failed_jobs: !library.states.contains_key(&JobState::Failed),
+                scheduled_jobs: !library.states.contains_key(&JobState::Scheduled),
+            },
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
             refuses_pause: self.pauses_table().is_none() || self.pause_refusal(true).is_some(),
             refuses_wake_up: self.wake_refusal().is_some(),

@@ -12,7 +12,6 @@ use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::Queue;
 use crate::text::error::most_common;
 
-const MAX_TYPES: i64 = 200;
 /// The usual pause is known after this many starts, if they're spread over [`STARTS_SPAN_S`] seconds.
 const STARTS: u64 = 5;
 const STARTS_SPAN_S: f64 = 5.0;
@@ -32,7 +31,7 @@ impl Queue {
             let is_needed = source.may_delete && self.inner.sequence.is_some() && !has_backlog;
             if is_needed { self.arrived(session).await.ok().flatten() } else { None }
         };
-        let params: [Param<'_>; 2] = [(&ROWS, Type::INT8), (&MAX_TYPES, Type::INT8)];
+        let params: [Param<'_>; 2] = [(&ROWS, Type::INT8), (&Attempts::MAX_TYPES, Type::INT8)];
         let (rows, newest_id) = join!(self.query(session, &source.statement, &params), newest_id);
         let mut attempts = sum_up(&rows?, source, newest_id)?;
         if !source.has_successes {

@@ -3,10 +3,10 @@
 use super::page::Page;
 use super::{events, workers};
 use crate::diagnosis::Culprit;
-use crate::model::{Backlog, Cause, JobRow, JobState, Percentiles, Quality};
+use crate::model::{Backlog, Cause, Holder, JobRow, JobState, Percentiles, Quality};
 use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
 use crate::tui::screens::jobs::state_cell;
-use crate::tui::state::lists::{COUNTED, TypeLine};
+use crate::tui::state::lists::{COUNTED, TypeLine, holder_title};
 use crate::tui::widgets::reading::cause_jobs;
 use crate::tui::widgets::rows::field;
 use crate::tui::{Role, Ui};
@@ -44,7 +44,12 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         let jobs = pad_left(&cause_jobs(ui, cause), 6);
         vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
     });
-    workers::list_leases(page, "Running now", |lease| lease.job_type == name, |lease| &lease.holder);
+    workers::list_leases(
+        page,
+        "Running now",
+        |lease| lease.job_type == name,
+        |lease| holder_title(&lease.holder),
+    );
     events::list_about(page, name);
     if let Some(newest) = own.max_by_key(|cause| cause.newest()) {
         add_example(page, newest, "Newest of these errors");
@@ -54,6 +59,9 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
 
 /// The number of this type's jobs in one state, or why it's unknown.
 fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64>) -> String {
+    if line.of_sample.contains(&state) {
+        return counted(jobs.unwrap_or(0), "job");
+    }
     let reading = backlog.jobs_in(state);
     let Some(found) = reading.value() else {
         return format!("— {}", reading.trouble().map(ToString::to_string).unwrap_or_default());
@@ -125,7 +133,15 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     page.fields([
         (if is_running { "lease ends" } else { "due" }, clock(job.due.filter(|_| has_due))),
         ("attempts", job.runs_text()),
-        ("worker", job.holder.as_ref().or_else(|| facts?.ran_by()).cloned().unwrap_or_default()),
+        (
+            "worker",
+            job.holder
+                .as_ref()
+                .or_else(|| facts?.ran_by())
+                .filter(|name| Holder::is_name(name))
+                .cloned()
+                .unwrap_or_default(),
+        ),
         ("created", clock(facts.and_then(|facts| facts.created))),
         ("started", clock(facts.and_then(|facts| facts.started))),
         ("ended", clock(facts.and_then(|facts| facts.finished))),

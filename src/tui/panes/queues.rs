@@ -31,7 +31,7 @@ fn evidence(ui: Ui<'_>, row: &QueueRow) -> String {
     let key = ui.app.keys().key_text(Action::Open);
     let server_now = row.figures.as_ref().map_or(ui.now.wall, |figures| figures.taken_at);
     let detail = ui.app.dated_detail(&row.verdict, server_now);
-    let is_unfolded = ui.app.board().is_some_and(|board| board.is_unfolded);
+    let is_unfolded = ui.app.board().is_some_and(|board| !board.is_folded);
     let step = match row.kind {
         RowKind::Outage(OutageKind::Password) => "asks for the password",
         RowKind::Outage(OutageKind::Trust) => "asks whom to trust",

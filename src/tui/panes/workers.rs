@@ -3,11 +3,13 @@
 use super::events;
 use super::page::Page;
 use crate::diagnosis::Culprit;
-use crate::model::Lease;
-use crate::text::{age, fit_middle};
+use crate::model::{Holder, Lease};
+use crate::text::fit_middle;
 use crate::tui::Role;
+use crate::tui::paint::level_symbol;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
-use crate::tui::widgets::lease::expiry_bar;
+use crate::tui::widgets::grid::marked_role;
+use crate::tui::widgets::lease::{expiry_bar, held_and_usual};
 use crate::tui::widgets::rows::field;
 use crate::tui::widgets::worker::facts;
 
@@ -16,7 +18,7 @@ const MOST_LEASES: usize = 16;
 pub(super) fn worker(page: &mut Page<'_>, line: &WorkerLine) -> String {
     page.rows.extend(facts(page.ui, line, page.cells));
     page.problems(|culprit| matches!(culprit, Culprit::Worker(name) if *name == line.name));
-    list_leases(page, "Its jobs", |lease| lease.holder == line.name, |lease| &lease.job_type);
+    list_leases(page, "Its jobs", |lease| lease.holder == line.name, |lease| lease.job_type.clone());
     events::list_about(page, &line.name);
     "Worker".to_owned()
 }
@@ -24,28 +26,37 @@ pub(super) fn worker(page: &mut Page<'_>, line: &WorkerLine) -> String {
 pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
     let ui = page.ui;
     let now = ui.app.server_now(ui.now);
-    let since = |at| format!("{}, for {}", ui.app.clock(at), age((now - at).as_seconds_f64()));
+    let held = ui.app.finding_facts(ui.now).map(|facts| held_and_usual(lease, facts, now));
     page.fields([
         ("job", lease.id.clone()),
         ("type", lease.job_type.clone()),
         ("attempts", lease.runs_text()),
-        ("held since", lease.since.map(since).unwrap_or_default()),
+        ("held since", lease.since.map(|at| ui.app.clock(at)).unwrap_or_default()),
+        ("held", held.unwrap_or_default()),
     ]);
-    page.rows.push(field(ui, "expiry", expiry_bar(ui, &lease.holder, lease.expires, now)));
+    page.rows.push(field(
+        ui,
+        "expiry",
+        expiry_bar(ui, &lease.holder, lease.expires, ui.app.lease_mark(lease)),
+    ));
     page.problems(|culprit| match culprit {
         Culprit::Lease(id) => *id == lease.id,
         Culprit::Worker(name) => *name == lease.holder,
         _ => false,
     });
-    add_worker(page, Some(&lease.holder));
-    let is_other = |other: &Lease| other.holder == lease.holder && other.id != lease.id;
-    list_leases(page, "Other jobs of this worker", is_other, |other| &other.job_type);
+    if Holder::is_name(&lease.holder) {
+        add_worker(page, Some(&lease.holder));
+        let is_other = |other: &Lease| other.holder == lease.holder && other.id != lease.id;
+        list_leases(page, "Other jobs of this worker", is_other, |other| other.job_type.clone());
+    }
     "Lease".to_owned()
 }
 
 /// Adds what's known about the worker that runs a job.
 pub(super) fn add_worker(page: &mut Page<'_>, name: Option<&str>) {
-    if let Some(line) = name.and_then(|name| page.ui.app.worker_named(name)) {
+    if let Some(line) = name.and_then(|name| page.ui.app.worker_named(name))
+        && Holder::is_name(&line.name)
+    {
         page.heading("Its worker");
         page.rows.extend(facts(page.ui, line, page.cells));
     }
@@ -56,15 +67,21 @@ pub(super) fn list_leases(
     page: &mut Page<'_>,
     title: &str,
     is_wanted: impl Fn(&Lease) -> bool,
-    name: impl Fn(&Lease) -> &String,
+    name: impl Fn(&Lease) -> String,
 ) {
     let ui = page.ui;
-    let now = ui.app.server_now(ui.now);
-    let leases = ui.app.sample().and_then(|sample| sample.leases.value()).into_iter().flatten();
-    let cells = page.cells.saturating_sub(EXPIRY + 2).min(54) / 3;
+    let leases = ui.app.leases_worst_first();
+    let cells = page.cells.saturating_sub(EXPIRY + 4) / 3;
     page.list(title, leases.filter(|lease| is_wanted(lease)), MOST_LEASES, |lease| {
-        let text = format!("{} {} ", fit_middle(&lease.id, cells), fit_middle(name(lease), cells * 2));
-        [vec![ui.piece(text, Role::Text)], expiry_bar(ui, &lease.holder, lease.expires, now)].concat()
+        let mark = ui.app.lease_mark(lease);
+        let symbol = mark.map_or(" ", level_symbol);
+        let text =
+            format!("{symbol} {} {} ", fit_middle(&lease.id, cells), fit_middle(&name(lease), cells * 2));
+        [
+            vec![ui.piece(text, marked_role(ui, mark, Role::Text))],
+            expiry_bar(ui, &lease.holder, lease.expires, mark),
+        ]
+        .concat()
     });
     if ui.app.sample().is_some_and(|sample| !sample.has_all_leases()) {
         page.text(

@@ -1,15 +1,15 @@
-//! The leases, earliest expiry first, so that expired ones are at the top.
+//! The leases, with the stuck ones at the top.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::model::{Lease, Sample, kind_within};
-use crate::text::{age, count, counted, wrap};
+use crate::text::{count, counted, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{List, holder_title};
 use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::lease::{expiry_bar, worker_state};
+use crate::tui::widgets::lease::{expiry_bar, held_text, worker_state};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
@@ -28,7 +28,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         rows: list,
         empty: empty_list(app.sample().map(|s| &s.leases), none),
     };
-    grid.draw(ui, buf, inner, |lease, w| row(ui, lease, w));
+    grid.draw_marked(ui, buf, inner, |lease| app.lease_mark(lease), |lease, w| row(ui, lease, w));
 }
 
 /// Says at the bottom that the ends of the leases are assumed, if they are. Returns the room that is left.
@@ -51,7 +51,7 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     let mut pieces = vec![ui.piece("Leases", Role::Title)];
     let only = ui.app.only_holder();
     if let Some(worker) = only {
-        pieces.push(ui.piece(format!(" of {}", shorten_middle(worker, 32)), Role::Title));
+        pieces.push(ui.piece(format!(" of {}", shorten_middle(&holder_title(worker), 32)), Role::Title));
         pieces.push(ui.piece(format!(" · {} here · Esc shows all", count(filtered as u64)), Role::Dim));
     }
     pieces.extend(filter_title(ui, List::Leases));
@@ -71,34 +71,34 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
 }
 
 /// ` · 12 running · 2 expired`.
-pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> [Piece; 2] {
+pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
     let [held, expired] =
         [&s.counts.running, &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
-    let role = if s.counts.expired.current() == Some(&0) || s.ways.lacks_lease_ends {
-        Role::Dim
-    } else {
-        Role::Critical
-    };
-    [ui.piece(format!(" · {held} running"), Role::Dim), ui.piece(format!(" · {expired} expired"), role)]
+    let mut pieces = vec![ui.piece(format!(" · {held} running"), Role::Dim)];
+    if !s.ways.lacks_lease_ends {
+        let role = if s.counts.expired.current() == Some(&0) { Role::Dim } else { Role::Critical };
+        pieces.push(ui.piece(format!(" · {expired} expired"), role));
+    }
+    pieces
 }
 
 fn row(ui: Ui<'_>, lease: &Lease, w: &[usize]) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
-    let role = row_role(ui, |s| &s.leases);
+    let mark = ui.app.lease_mark(lease);
+    let role = grid::marked_role(ui, mark, row_role(ui, |s| &s.leases));
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
     let kind = kind_within(&lease.job_type, queue.filter(|_| w[2] > 0));
-    let mark = if lease.since.is_some() { "" } else { "≥" };
-    let held = lease.known_run_s(now).map_or_else(|| "—".to_owned(), |s| format!("{mark}{}", age(s)));
-    let reports = holder.filter(|line| line.row.is_some());
+    let held = held_text(lease.known_start(), lease.is_start_known(), now);
+    let reports = holder.filter(|line| line.has_heartbeats());
     let backend = holder.and_then(|line| line.holder.as_ref()?.backend);
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
     vec![
         grid::text_cell(ui, &lease.id, w[0], role),
         grid::text_cell(ui, kind, w[1], role),
         grid::text_cell(ui, queue.unwrap_or("—"), w[2], role),
-        grid::text_cell(ui, &lease.holder, w[3], role),
-        expiry_bar(ui, &lease.holder, lease.expires, now),
+        grid::text_cell(ui, &holder_title(&lease.holder), w[3], role),
+        expiry_bar(ui, &lease.holder, lease.expires, mark),
         grid::right_cell(ui, &held, w[5], role),
         grid::right_cell(ui, &lease.runs_text(), w[6], role),
         vec![reports.map_or_else(|| ui.piece("—", Role::Unknown), |line| worker_state(ui, line))],

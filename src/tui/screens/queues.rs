@@ -6,26 +6,29 @@ use ratatui::layout::Rect;
 use crate::diagnosis::Level;
 use crate::diagnosis::queue_row::{QueueRow, RowKind, count_levels};
 use crate::model::Reading;
-use crate::text::{age, width};
+use crate::text::{age, rate, width};
 use crate::tui::paint::{self, Piece, level_symbol, shorten};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::{Column, Row};
 use crate::tui::state::{Board, QueueLine};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::reading::format_count;
+use crate::tui::widgets::reading::{format_count, with_quality};
 use crate::tui::{Role, Ui, panes};
 
 /// Rows for the selected row's verdict.
 const VERDICT_ROWS: u16 = 3;
 /// From this width, the column "why" also has the verdict's detail.
 const DETAIL_FROM: usize = 44;
+/// From this width, the table has the column "done/s".
+const RATES_FROM: u16 = 110;
+const RATE_COLUMN: usize = 7;
 /// Cells of the level's symbol before a name.
 const MARK: usize = 2;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, board: &Board) {
     paint::draw_line(buf, area.x + 1, area.y, area.width - 1, &counts(ui, board));
     let rule = area.bottom() - VERDICT_ROWS - 1;
-    let columns = columns(board);
+    let columns = columns(board, area.width);
     let empty = match &board.fleet {
         Some(fleet) if fleet.awaited == 0 => ("no database has a job queue".to_owned(), Role::Unknown),
         _ => ("no data yet".to_owned(), Role::Unknown),
@@ -50,13 +53,17 @@ fn counts(ui: Ui<'_>, board: &Board) -> Vec<Piece> {
 }
 
 /// The names get no more room than the longest needs.
-fn columns(board: &Board) -> Vec<Column<QueueLine>> {
+fn columns(board: &Board, room: u16) -> Vec<Column<QueueLine>> {
     let longest = board.rows.iter().map(|row| width(&row.name)).max().unwrap_or(0) + MARK;
     let mut columns: Vec<Column<QueueLine>> =
         QueueLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
     let names = &mut columns[0];
-    names.most = longest.clamp(10, names.most);
+    names.most = longest.clamp(10, names.most.max(usize::from(room / 2)));
     names.cells = names.cells.min(names.most);
+    // A narrow table needs its room for the verdicts.
+    if room < RATES_FROM {
+        columns[RATE_COLUMN].cells = usize::from(room);
+    }
     columns
 }
 
@@ -64,7 +71,7 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
     let level = Role::for_level(row.level());
     let verdict = &row.verdict;
     if row.kind == RowKind::Healthy {
-        let sign = if board.is_unfolded { "-" } else { "+" };
+        let sign = if board.is_folded { "+" } else { "-" };
         let detail =
             if verdict.detail.is_empty() { String::new() } else { format!(": {}", verdict.detail) };
         return vec![vec![
@@ -99,7 +106,8 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
         jobs(figures.map(|it| &it.ready), w[4]),
         jobs(figures.map(|it| &it.failed), w[5]),
         jobs(figures.map(|it| &it.workers), w[6]),
-        age_cell(ui, row, w[7]),
+        rate_cell(ui, row, w[RATE_COLUMN]),
+        age_cell(ui, row, w[8]),
     ]
 }
 
@@ -123,7 +131,15 @@ fn figure<T>(
         return grid::right_cell(ui, "—", cells, Role::Unknown);
     };
     let role = if row.is_stale || !reading.is_current() { Role::Dim } else { Role::Text };
-    grid::right_cell(ui, &format!("{}{}", reading.quality().mark(), text(value)), cells, role)
+    grid::right_cell(ui, &with_quality(reading.quality(), &text(value)), cells, role)
+}
+
+fn rate_cell(ui: Ui<'_>, row: &QueueRow, cells: usize) -> Vec<Piece> {
+    let Some(done) = row.figures.as_ref().and_then(|it| it.done_per_second) else {
+        return grid::right_cell(ui, "—", cells, Role::Unknown);
+    };
+    let role = if row.is_stale { Role::Dim } else { Role::Text };
+    grid::right_cell(ui, rate(done).trim_end_matches("/s"), cells, role)
 }
 
 fn age_cell(ui: Ui<'_>, row: &QueueRow, cells: usize) -> Vec<Piece> {

@@ -4,16 +4,20 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::leases::held_and_expired;
-use crate::model::{BudgetState, Trouble, WorkerRow};
+use crate::model::{BudgetState, Holder, Trouble, WorkerRow};
 use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{List, WorkerLine};
 use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::lease::{expiry_bar, worker_state};
-use crate::tui::widgets::reading::{row_role, title_note};
+use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, worker_state};
+use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
+
+/// The columns that any queue can fill come first. In a panel narrower than [`WIDE`], the Overview shows only these.
+const HOLDER_COLUMNS: usize = 6;
+const WIDE: u16 = 110;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let list = ui.app.workers();
@@ -25,6 +29,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         Some(s) if s.library_workers.is_current() => {
             ("the library lists no worker, and no job is running".to_owned(), Role::Warn)
         }
+        Some(s) if ui.app.lacks_heartbeats() => empty_list(Some(&s.holders), "no job is running"),
         Some(s) => match (s.workers.value(), s.workers.trouble()) {
             (None, Some(Trouble::Missing)) => {
                 ("— workers can't report: there is no table pgwake.workers".to_owned(), Role::Unknown)
@@ -36,16 +41,28 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             _ => ("no worker is reporting, and no job is running".to_owned(), Role::Warn),
         },
     };
-    let columns =
-        if ui.app.screen() == Screen::Overview { &WorkerLine::COLUMNS[..4] } else { WorkerLine::COLUMNS };
+    let columns = if ui.app.screen() == Screen::Overview && area.width < WIDE {
+        &WorkerLine::COLUMNS[..HOLDER_COLUMNS]
+    } else {
+        WorkerLine::COLUMNS
+    };
     let grid = Grid { list: List::Workers, columns, rows: list, empty };
-    grid.draw(ui, buf, inner, |line, w| row(ui, line, w));
+    grid.draw_marked(ui, buf, inner, |line| ui.app.worker_mark(&line.name), |line, w| row(ui, line, w));
 }
 
 fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
-    let mut pieces = vec![ui.piece("Workers", Role::Title)];
+    let name = if ui.app.screen() == Screen::Overview { "Lease holders" } else { "Workers" };
+    let mut pieces = vec![ui.piece(name, Role::Title)];
     pieces.extend(filter_title(ui, List::Workers));
     let Some(s) = ui.app.sample() else { return pieces };
+    if ui.app.lacks_heartbeats() {
+        pieces.extend(held_and_expired(ui, s));
+        pieces.extend(title_note(ui, &s.holders));
+        if ui.app.names_no_workers() {
+            pieces.push(ui.piece(" · the table names no workers", Role::Dim));
+        }
+        return pieces;
+    }
     let now = ui.app.server_now(ui.now);
     // Stale reports don't show which workers are alive now.
     if let Some(rows) = s.workers.current().filter(|_| !ui.app.is_stale(ui.now)) {
@@ -62,9 +79,9 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
         pieces.push(ui.piece(format!(" · {alive} alive"), Role::Dim));
     }
     pieces.extend(held_and_expired(ui, s));
-    let silent = list.iter().filter(|w| w.row.is_none() && w.of_library.is_none()).count();
+    let silent = list.iter().filter(|w| !w.has_heartbeats() && Holder::is_name(&w.name)).count();
     if silent > 0 {
-        pieces.push(ui.piece(format!(" · {silent} without reports"), Role::Dim));
+        pieces.push(ui.piece(format!(" · {silent} without heartbeats"), Role::Dim));
     }
     match has_own_table {
         true => pieces.extend(title_note(ui, &s.library_workers)),
@@ -89,14 +106,23 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
 fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
         Some(_) => row_role(ui, |s| &s.library_workers),
+        None if line.row.is_none() => row_role(ui, |s| &s.holders),
         None => row_role(ui, |s| &s.workers),
     };
     let now = ui.app.server_now(ui.now);
+    let mark = ui.app.holder_mark(&line.name);
+    let longest = if line.holder.is_some() {
+        held_text(line.holds_since, line.is_start_known, now)
+    } else {
+        String::new()
+    };
     let mut cells = vec![
-        grid::text_cell(ui, &line.name, w[0], role),
+        grid::text_cell(ui, &line.title, w[0], grid::marked_role(ui, ui.app.worker_mark(&line.name), role)),
         vec![worker_state(ui, line)],
         held_cell(ui, line, w[2]),
-        line.holder.as_ref().map_or_else(Vec::new, |h| expiry_bar(ui, &line.name, h.next_expiry, now)),
+        grid::right_cell(ui, &longest, w[3], grid::marked_role(ui, mark, role)),
+        grid::right_cell(ui, &last_claim_text(ui, line), w[4], role),
+        line.holder.as_ref().map_or_else(Vec::new, |h| expiry_bar(ui, &line.name, h.next_expiry, mark)),
     ];
     let Some(r) = &line.row else {
         let rest = WorkerLine::COLUMNS.iter().zip(w).skip(cells.len());
@@ -104,7 +130,7 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
             true => grid::right_cell(ui, "—", *w, Role::Dim),
             false => grid::text_cell(ui, "—", *w, Role::Dim),
         }));
-        if let Some(host) = line.of_library.as_ref().and_then(|worker| worker.host.as_ref())
+        if let Some(host) = line.host()
             && let Some((cell, w)) = cells.iter_mut().zip(w).nth(WorkerLine::COLUMNS.len() - 1)
         {
             *cell = grid::text_cell(ui, host, *w, Role::Dim);

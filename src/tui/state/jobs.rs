@@ -112,6 +112,7 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
             let queue = app.world.queue_or_insert(&name);
+            queue.seen_causes.note(&backlog);
             queue.seen_types.note(type_lines(&backlog), now.mono);
             app.world.add_backlog(*backlog, now.mono);
             arrange(app, List::Types);

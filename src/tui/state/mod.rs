@@ -126,6 +126,7 @@ pub struct App {
     notice: Option<(String, Duration)>,
     /// Cursor, filter and sort order of each [`List`].
     lists: [Table; List::ALL.len()],
+    marks: listing::marks::Marks,
     types: Vec<TypeLine>,
     workers: Vec<WorkerLine>,
     sessions: Vec<SessionLine>,

@@ -154,7 +154,7 @@ fn open_row(app: &mut App, now: Now) -> Option<Intent> {
     let row = app.selected_row()?;
     let place = Place { target: row.target.clone(), queue: row.queue.clone() };
     if row.kind == RowKind::Healthy {
-        app.board.is_unfolded ^= true;
+        app.board.is_folded ^= true;
         return None;
     }
     if app.is_fleet() {
@@ -202,7 +202,8 @@ pub(super) fn go_back(app: &mut App, now: Now) -> Option<Intent> {
     } else if !app.table(list).filter.is_empty() {
         change_filter(app, String::clear);
     } else if app.board.is_open {
-        (app.board.is_open, app.board.is_unfolded, app.came_from_board) = (app.is_fleet(), false, false);
+        app.board.is_open = app.is_fleet();
+        app.came_from_board = false;
     } else if (app.screen == Screen::Jobs
         && (app.jobs.take().is_some() || std::mem::take(&mut app.focus) == List::Causes))
         || (app.screen == Screen::Leases && app.only_holder.take().is_some())

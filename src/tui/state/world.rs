@@ -4,7 +4,10 @@ use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
+use super::listing::seen_causes::SeenCauses;
+use super::listing::seen_holders::SeenHolders;
 use super::listing::seen_types::SeenTypes;
+use super::listing::type_trends::TypeTrends;
 use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
@@ -22,6 +25,9 @@ pub struct QueueView {
     pub longest_leases: HashMap<String, f64>,
     /// The dead workers that the log has already.
     pub(super) deaths: Vec<Happening>,
+    pub(super) seen_causes: SeenCauses,
+    pub(super) seen_holders: SeenHolders,
+    pub(super) type_trends: TypeTrends,
     pub(super) seen_types: SeenTypes,
     memo: Memo,
 }

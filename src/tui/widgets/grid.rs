@@ -1,5 +1,5 @@
-//! A list with columns, a cursor and a scroll position. Column widths depend only on the terminal's width, so they
-//! never jump. ratatui's `Table` isn't used because it can't drop the least useful columns in a narrow terminal,
+//! A list with columns, a cursor and a scroll position. Column widths change only for a text that would be cut.
+//! ratatui's `Table` isn't used because it can't drop the least useful columns in a narrow terminal,
 //! shorten text in the middle, or mark where a removed row was.
 
 use ratatui::buffer::Buffer;
@@ -7,12 +7,13 @@ use ratatui::layout::Rect;
 use ratatui::symbols::scrollbar::Set;
 use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget};
 
+use crate::diagnosis::Level;
 use crate::text::{count, pad_left, width};
-use crate::tui::paint::{self, Piece, shorten};
+use crate::tui::paint::{self, Piece, level_symbol, shorten};
 use crate::tui::state::Msg;
 use crate::tui::state::lists::List;
 use crate::tui::state::selection::Selection;
-use crate::tui::state::table::{Column, ON_DEMAND, Row, Table};
+use crate::tui::state::table::{Column, Row, Table};
 use crate::tui::{Role, Ui};
 
 /// Width of each column; 0 if it is hidden.
@@ -43,6 +44,34 @@ fn column_widths<R>(
     out
 }
 
+/// Widens the columns whose text is cut: first into the free room, then into what other columns don't need.
+fn widen_cut_columns<R>(columns: &[Column<R>], widest: &[usize], widths: &mut [usize], room: usize) {
+    let mut needs = widths.to_vec();
+    for ((need, column), widest) in needs.iter_mut().zip(columns).zip(widest) {
+        if *need > 0 && column.text.is_some() {
+            *need = width(column.head).max(*widest);
+        }
+    }
+    let used: usize = widths.iter().filter(|cells| **cells > 0).map(|cells| cells + 1).sum();
+    let mut free = (room + 1).saturating_sub(used + usize::from(CURSOR));
+    while let Some(cut) = (0..widths.len()).filter(|i| widths[*i] < needs[*i]).min_by_key(|i| widths[*i]) {
+        if free > 0 {
+            free -= 1;
+        } else {
+            let roomy = (0..widths.len()).filter(|i| widths[*i] > needs[*i]);
+            let Some(roomiest) = roomy.max_by_key(|i| widths[*i] - needs[*i]) else { return };
+            widths[roomiest] -= 1;
+        }
+        widths[cut] += 1;
+    }
+}
+
+/// Cells of the cursor and the gap after it.
+const CURSOR: u16 = 2;
+
+/// Says how sick a row is.
+type Mark<'a, R> = &'a dyn Fn(&R) -> Option<Level>;
+
 const SCROLLBAR: Set<'_> = Set { track: "│", thumb: "┃", begin: "│", end: "│" };
 
 pub(in crate::tui) struct Grid<'a, R: 'static> {
@@ -62,20 +91,45 @@ impl<R: Row> Grid<'_, R> {
         inner: Rect,
         cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
     ) {
+        self.draw_rows(ui, buf, inner, None, cells);
+    }
+
+    /// Draws the list with a mark before each sick row.
+    pub(in crate::tui) fn draw_marked(
+        self,
+        ui: Ui<'_>,
+        buf: &mut Buffer,
+        inner: Rect,
+        mark: impl Fn(&R) -> Option<Level>,
+        cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
+    ) {
+        self.draw_rows(ui, buf, inner, Some(&mark), cells);
+    }
+
+    fn draw_rows(
+        self,
+        ui: Ui<'_>,
+        buf: &mut Buffer,
+        inner: Rect,
+        mark_of: Option<Mark<'_, R>>,
+        cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
+    ) {
         if inner.height < 2 || inner.width < 4 {
             return;
         }
-        let heads = &ui.app.table(self.list).heads;
-        let is_wanted = |c: &Column<R>| !ON_DEMAND.contains(&c.head) || heads.contains(&Some(c.head));
-        let widths = column_widths(self.columns, usize::from(inner.width), is_wanted);
-        self.draw_heads(ui, buf, inner, &widths);
+        let table = ui.app.table(self.list);
+        let indent = u16::from(mark_of.is_some());
+        let body = Rect { x: inner.x + indent, width: inner.width - indent, ..inner };
+        let mut widths = column_widths(self.columns, body.width.into(), |c| table.shows_column(c.head));
+        widen_cut_columns(self.columns, &table.widest, &mut widths, body.width.into());
+        self.draw_heads(ui, buf, body, &widths);
         if self.rows.is_empty() {
             let (text, role) = match ui.app.table(self.list).filter.as_str() {
                 "" => self.empty,
                 filter => (format!("no row matches /{filter}"), Role::Dim),
             };
-            let cells = inner.width.saturating_sub(2);
-            paint::draw_text(buf, inner.x + 2, inner.y + 1, cells, &text, ui.style(role));
+            let cells = body.width.saturating_sub(CURSOR);
+            paint::draw_text(buf, body.x + CURSOR, inner.y + 1, cells, &text, ui.style(role));
             return;
         }
         // only one list of a screen has the cursor
@@ -100,7 +154,12 @@ impl<R: Row> Grid<'_, R> {
                 (_, true) => "· ",
                 _ => "  ",
             };
-            let mut x = paint::draw_text(buf, inner.x, y, 2, mark, ui.style(Role::Accent));
+            paint::draw_text(buf, inner.x, y, CURSOR, mark, ui.style(Role::Accent));
+            if let Some(level) = mark_of.and_then(|mark_of| mark_of(row)) {
+                let style = ui.style(marked_role(ui, Some(level), Role::Dim));
+                paint::draw_text(buf, body.x, y, 1, level_symbol(level), style);
+            }
+            let mut x = body.x + CURSOR;
             let cells = cells(row, &widths);
             // a single cell spans all columns
             let whole = [usize::from(inner.width)];
@@ -165,6 +224,14 @@ pub(in crate::tui) fn filter_title(ui: Ui<'_>, list: List) -> Vec<Piece> {
             Role::Dim,
         ),
     ]
+}
+
+/// The colour of a row's mark. Without one, or while the data is stale, it's `usual`.
+pub(in crate::tui) fn marked_role(ui: Ui<'_>, mark: Option<Level>, usual: Role) -> Role {
+    match mark {
+        Some(level) if !ui.app.is_stale(ui.now) => Role::for_level(level),
+        _ => usual,
+    }
 }
 
 /// A text cell. Text that's too long is shortened in the middle.

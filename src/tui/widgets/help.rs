@@ -77,7 +77,7 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
             "Jobs by type, read every 2 s, and why jobs failed, every 15 s. ≥ marks a count that stopped early. Enter lists the \
              jobs. To search, type / and an id, a type, an error, a state, or field=value for the payload."
         }
-        Screen::Leases => "All leases, earliest expiry first. Enter opens the job, r releases its lease.",
+        Screen::Leases => "All leases, stuck ones first. Enter opens the job, r releases its lease.",
         Screen::Workers => {
             "Workers that report, and others known only by their leases. Dead workers with jobs come first. \
              A throttled worker waits because the server is busy. Enter opens a worker."

@@ -2,7 +2,9 @@
 
 use chrono::{DateTime, Utc};
 
-use crate::text::ago;
+use crate::diagnosis::{Facts, Level};
+use crate::model::Lease;
+use crate::text::{age, ago};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
 use crate::tui::widgets::reading::{is_old, whole_seconds};
@@ -17,8 +19,9 @@ pub(in crate::tui) fn expiry_bar(
     ui: Ui<'_>,
     worker: &str,
     expires: Option<DateTime<Utc>>,
-    now: DateTime<Utc>,
+    mark: Option<Level>,
 ) -> Vec<Piece> {
+    let now = ui.app.server_now(ui.now);
     let stale = is_old(ui, |s| &s.holders);
     let style = |role| ui.style(if stale { Role::Dim } else { role });
     let Some(expires) = expires else {
@@ -37,12 +40,47 @@ pub(in crate::tui) fn expiry_bar(
     let longest = ui.app.queue().and_then(|q| q.longest_leases.get(worker)).copied();
     let share = (left / longest.unwrap_or(left).max(1.0)).clamp(0.0, 1.0);
     let full = ((share * BAR as f64).round() as usize).clamp(usize::from(share > 0.0), BAR);
-    let role = if share < 0.2 { Role::Warn } else { Role::Ok };
+    let role = mark.map_or(if share < 0.2 { Role::Warn } else { Role::Ok }, Role::for_level);
     vec![
         ("━".repeat(full), style(role)),
         ui.piece("─".repeat(BAR - full), Role::Border),
         (format!(" {}", whole_seconds(left)), style(Role::Text)),
     ]
+}
+
+/// How long a lease has been held: `12m03s`, or `≥40.0s` if it was there before pgwake looked.
+pub(in crate::tui) fn held_text(
+    since: Option<DateTime<Utc>>,
+    is_start_known: bool,
+    now: DateTime<Utc>,
+) -> String {
+    match since.map(|since| (now - since).as_seconds_f64()) {
+        Some(seconds) if is_start_known => age(seconds),
+        Some(seconds) if seconds >= 1.0 => format!("≥{}", age(seconds)),
+        _ => "—".to_owned(),
+    }
+}
+
+/// `for 12m03s, usually up to 12.0s`.
+pub(in crate::tui) fn held_and_usual(lease: &Lease, facts: Facts<'_>, now: DateTime<Utc>) -> String {
+    let held = match lease.known_run_s(now) {
+        Some(seconds) if lease.is_start_known() => format!("for {}", age(seconds)),
+        Some(seconds) if seconds >= 1.0 => format!("for at least {}", age(seconds)),
+        _ => "for an unknown time".to_owned(),
+    };
+    match facts.usual_run(&lease.job_type) {
+        Some(usual_s) => format!("{held}, usually up to {}", age(usual_s.max(0.1))),
+        None => format!("{held}; the usual time isn't known"),
+    }
+}
+
+/// `now`, `42s ago`, or `—` if pgwake has seen no claim.
+pub(in crate::tui) fn last_claim_text(ui: Ui<'_>, line: &WorkerLine) -> String {
+    match line.last_claim.map(|at| (ui.app.server_now(ui.now) - at).as_seconds_f64()) {
+        None => "—".to_owned(),
+        Some(..3.0) => "now".to_owned(),
+        Some(seconds) => ago(seconds),
+    }
 }
 
 /// `● alive`, or `✖ 2m ago` with the age of a dead worker's last report. Some libraries don't record their workers.
@@ -51,7 +89,7 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
     let (seen_at, is_alive, is_unread) = match (&line.row, &line.of_library) {
         (Some(row), _) => (row.seen_at, row.is_alive(now), is_old(ui, |s| &s.workers)),
         (None, Some(other)) => (other.seen_at, other.is_alive(now), is_old(ui, |s| &s.library_workers)),
-        (None, None) => return ui.piece("○ no reports", Role::Dim),
+        (None, None) => return ui.piece("○ unknown", Role::Dim),
     };
     let silent = ago((now - seen_at).as_seconds_f64());
     if is_unread {

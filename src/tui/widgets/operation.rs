@@ -1,8 +1,10 @@
 //! The popup for an operation: target, effect, question and outcome.
 
-use super::lease::worker_state;
+use std::collections::HashSet;
+
+use super::lease::{held_and_usual, held_text, last_claim_text, worker_state};
 use super::rows::{Rows, field, key_hints, plain_text, push_field, push_wrapped};
-use crate::model::{JobMatch, Operation, Preview, Which};
+use crate::model::{JobAction, JobMatch, Operation, Preview, Which};
 use crate::text::{count, counted};
 use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
@@ -19,6 +21,11 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
         if popup.shows_sql {
             push_wrapped(ui, &mut rows, &p.sql, Role::Accent, cells);
         } else {
+            if popup.phase == Phase::Asking
+                && let Some(held) = longest_hold(ui, p)
+            {
+                push_field(ui, &mut rows, "held", &held, Role::Accent, cells);
+            }
             for (name, value) in &p.facts {
                 let role = if name == "error" { Role::Warn } else { Role::Text };
                 push_field(ui, &mut rows, name, value, role, cells);
@@ -29,7 +36,13 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
             } = &popup.operation
             {
                 let workers = names.iter().filter_map(|name| ui.app.worker_named(name));
-                rows.extend(workers.map(|line| field(ui, "last seen", vec![worker_state(ui, line)])));
+                for line in workers {
+                    if line.has_heartbeats() {
+                        rows.push(field(ui, "last seen", vec![worker_state(ui, line)]));
+                    } else if line.last_claim.is_some() {
+                        rows.push(field(ui, "last claim", plain_text(ui, last_claim_text(ui, line))));
+                    }
+                }
             }
         }
         if popup.phase == Phase::Asking {
@@ -78,4 +91,28 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
     rows.truncate(room.saturating_sub(question.len()));
     rows.extend(question);
     rows
+}
+
+/// How long the leases of a release have been held, and what's usual. It's live, even while the screen is frozen.
+fn longest_hold(ui: Ui<'_>, preview: &Preview) -> Option<String> {
+    let Operation::Jobs { queue, action: JobAction::Release, which } = &preview.operation else {
+        return None;
+    };
+    let queue = ui.app.live().queue(queue)?;
+    let facts = queue.facts(ui.app.setup(), ui.now.mono)?;
+    let now = queue.server_time(ui.now.mono)?;
+    let ids: HashSet<&String> = match which {
+        Which::Job(id) => HashSet::from([id]),
+        Which::All(_) => preview.jobs.iter().map(|job| &job.id).collect(),
+    };
+    let leases: Vec<_> =
+        facts.sample.leases.current()?.iter().filter(|lease| ids.contains(&lease.id)).collect();
+    let mut text = held_and_usual(leases.iter().min_by_key(|lease| lease.known_start())?, facts, now);
+    // A worker with one stuck job may have just begun another.
+    if ids.len() > 1 && leases.len() == ids.len() {
+        let newest = leases.iter().max_by_key(|lease| lease.known_start())?;
+        text +=
+            &format!(" · the newest for {}", held_text(newest.known_start(), newest.is_start_known(), now));
+    }
+    Some(text)
 }

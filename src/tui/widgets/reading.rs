@@ -31,7 +31,7 @@ pub(in crate::tui) fn format_reading<T>(
         let note = reading.trouble().map(ToString::to_string);
         return ReadingText { value: "—".to_owned(), note, role: Role::Unknown };
     };
-    let value = format!("{}{}", reading.quality().mark(), text(value));
+    let value = with_quality(reading.quality(), &text(value));
     let old = || match reading.at() {
         Some(at) => {
             let seconds = (ui.app.server_now(ui.now) - at).num_seconds();
@@ -44,6 +44,14 @@ pub(in crate::tui) fn format_reading<T>(
         None if ui.app.is_stale(ui.now) => ReadingText { value, note: Some(old()), role: Role::Dim },
         None => ReadingText { value, note: None, role: Role::Text },
     }
+}
+
+/// A figure with the mark of its quality. "At least 0" says nothing, so it's `?`.
+pub(in crate::tui) fn with_quality(quality: Quality, figure: &str) -> String {
+    if quality == Quality::AtLeast && matches!(figure, "0" | "0/s" | "0.0s" | "none") {
+        return "?".to_owned();
+    }
+    format!("{}{figure}", quality.mark())
 }
 
 /// Returns a formatter for counts. A count that stopped at a round limit is abbreviated, as in `10k`.

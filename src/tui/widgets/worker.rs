@@ -2,9 +2,9 @@
 
 use chrono::{DateTime, Utc};
 
-use super::lease::{expiry_bar, worker_state};
+use super::lease::{expiry_bar, held_text, last_claim_text, worker_state};
 use super::rows::{Rows, field, field_text, fields, key_hints, no_longer_listed, plain_text, push_wrapped};
-use crate::model::{BudgetState, LibraryWorker, Percentiles, ScanReason, WorkerRow};
+use crate::model::{BudgetState, Holder, LibraryWorker, Percentiles, ScanReason, WorkerRow};
 use crate::text::{age, ago, count, millis, percent};
 use crate::tui::state::lists::WorkerLine;
 use crate::tui::{Role, Ui};
@@ -22,18 +22,30 @@ pub(super) fn dialog(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
 
 pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows {
     let now = ui.app.server_now(ui.now);
-    let mut rows = fields(ui, [("worker", line.name.clone())], cells);
+    let mut rows = fields(ui, [("worker", line.title.clone())], cells);
     rows.push(field(ui, "state", vec![worker_state(ui, line)]));
     if let Some(h) = &line.holder {
         let mut held = plain_text(ui, format!("{} held", count(h.held)));
         if h.expired > 0 {
             held.push(ui.piece(format!(", {} expired", count(h.expired)), Role::Critical));
         }
+        if line.holds_since.is_some() {
+            let longest = held_text(line.holds_since, line.is_start_known, now);
+            let role = ui.app.holder_mark(&line.name).map_or(Role::Text, Role::for_level);
+            held.push(ui.piece(format!(", longest {longest}"), role));
+        }
         rows.push(field(ui, "leases", held));
-        rows.push(field(ui, "next expiry", expiry_bar(ui, &line.name, h.next_expiry, now)));
+        rows.push(field(
+            ui,
+            "next expiry",
+            expiry_bar(ui, &line.name, h.next_expiry, ui.app.holder_mark(&line.name)),
+        ));
         if let Some(pid) = h.backend {
             rows.push(field(ui, "backend", plain_text(ui, format!("pid {pid}"))));
         }
+    }
+    if line.last_claim.is_some() {
+        rows.push(field(ui, "last claim", plain_text(ui, last_claim_text(ui, line))));
     }
     if let Some(report) = &line.row {
         rows.extend(report_rows(ui, report, now, cells));
@@ -41,8 +53,11 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
         rows.extend(library_rows(ui, worker, now, cells));
     } else {
         rows.push(Vec::new());
-        let text = "It runs jobs but doesn't report to pgwake.workers: it's another program, or that table \
-                    doesn't exist. Only its leases are known.";
+        let text = if Holder::is_name(&line.name) {
+            "It sends no heartbeats, so pgwake can't say whether it's alive. Only its leases are known."
+        } else {
+            "The table doesn't say who holds these leases. They may belong to several workers."
+        };
         push_wrapped(ui, &mut rows, text, Role::Dim, cells);
     }
     rows

@@ -28,7 +28,7 @@ pub(crate) struct Board {
     /// Worst first.
     pub rows: Vec<QueueRow>,
     pub(in crate::tui::state) lines: Vec<QueueLine>,
-    pub is_unfolded: bool,
+    pub is_folded: bool,
     /// The member whose dashboard is about to open.
     pub opening: Option<String>,
     /// In a member's dashboard: the problems of the other members, worst first.
@@ -177,10 +177,12 @@ fn own_rows(app: &App, now: Now) -> Vec<QueueRow> {
 
 fn make_lines(app: &mut App, mono: Duration) {
     let (table, board) = (&app.lists[List::Queues as usize], &mut app.board);
-    let fold = match board.is_unfolded {
-        _ if !table.filter.is_empty() || table.sort.is_some() => Fold::None,
-        true => Fold::Open,
-        false => Fold::Closed,
+    let fold = if !table.filter.is_empty() || table.sort.is_some() {
+        Fold::None
+    } else if board.is_folded {
+        Fold::Closed
+    } else {
+        Fold::Open
     };
     let selected = table.selection.key().filter(|_| table.selection.is_on_purpose());
     let wanted = put_in_order(&board.rows, fold, selected);

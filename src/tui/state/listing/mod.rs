@@ -2,11 +2,18 @@
 
 pub(super) mod alert_list;
 pub(super) mod board;
+mod empty_columns;
 pub mod lists;
+pub(super) mod marks;
 pub(super) mod queue_lines;
 pub(super) mod rows;
+pub(super) mod seen_causes;
+pub(super) mod seen_holders;
 pub(super) mod seen_types;
 pub mod selection;
 pub mod sessions;
 pub mod table;
 pub(super) mod tiles;
+mod type_list;
+pub(super) mod type_trends;
+mod worker_list;

@@ -1,4 +1,4 @@
-//! The lines of the table of all queues. They keep their order while a person reads, and healthy queues are
+//! The lines of the table of all queues. They keep their order while a person reads, and healthy queues can be
 //! folded.
 
 use std::collections::{HashMap, HashSet};
@@ -26,6 +26,7 @@ struct Ranked {
     ready: Option<f64>,
     failed: Option<f64>,
     workers: Option<f64>,
+    done: Option<f64>,
     age: Option<f64>,
 }
 
@@ -39,6 +40,7 @@ impl QueueLine {
             ready: figures.and_then(|it| number(&it.ready)),
             failed: figures.and_then(|it| number(&it.failed)),
             workers: figures.and_then(|it| number(&it.workers)),
+            done: figures.and_then(|it| it.done_per_second),
             age: row.age_s,
         };
         Self { row, ranked }
@@ -59,6 +61,7 @@ impl Row for QueueLine {
         fixed("ready", 6, true, 1).by(|line| line.ranked.ready.map(Value::Number)),
         fixed("failed", 6, true, 1).by(|line| line.ranked.failed.map(Value::Number)),
         fixed("workers", 7, true, 1).by(|line| line.ranked.workers.map(Value::Number)),
+        fixed("done/s", 6, true, 3).by(|line| line.ranked.done.map(Value::Number)),
         fixed("age", 4, true, 0).by(|line| line.ranked.age.map(Value::Number)),
     ];
 
@@ -94,9 +97,20 @@ pub(super) fn put_in_order(rows: &[QueueRow], fold: Fold, selected: Option<&RowK
 
 /// Gives the old lines their new figures. A row that's new takes the place of its database's old row, or
 /// comes before the healthy ones.
-pub(super) fn keep_order(old: Vec<QueueLine>, wanted: Vec<QueueLine>, rows: &[QueueRow]) -> Vec<QueueLine> {
+pub(super) fn keep_order(
+    mut old: Vec<QueueLine>,
+    wanted: Vec<QueueLine>,
+    rows: &[QueueRow],
+) -> Vec<QueueLine> {
     let sum = wanted.iter().map(|line| &line.row).find(|row| row.kind == RowKind::Healthy).cloned();
     let current: HashMap<_, _> = rows.iter().chain(&sum).map(|row| (row.identity(), row)).collect();
+    // Among hundreds of healthy rows, a new problem would be out of sight.
+    if let Some(at) = old.iter().position(|line| line.row.kind == RowKind::Healthy) {
+        let mut healthy = old.split_off(at);
+        healthy
+            .retain(|line| current.get(&line.row.identity()).is_some_and(|row| row.level() == Level::Ok));
+        old.extend(healthy);
+    }
     let placed: HashSet<_> = old.iter().map(|line| line.row.identity()).collect();
     let mut new: Vec<QueueLine> =
         wanted.into_iter().filter(|line| !placed.contains(&line.row.identity())).collect();

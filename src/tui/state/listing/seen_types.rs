@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
-use super::lists::TypeLine;
-use crate::model::JobTimes;
+use super::type_list::TypeLine;
 
 const KEPT_FOR: Duration = Duration::from_secs(600);
 /// Some applications put an id into each type.
@@ -42,11 +41,7 @@ impl SeenTypes {
             key: key.clone(),
             job_type: seen.job_type.clone(),
             named_queue: seen.named_queue.clone(),
-            jobs: [None; 4],
-            blocked: None,
-            cancelled: None,
-            oldest: None,
-            times: JobTimes::default(),
+            ..TypeLine::default()
         };
         missing.map(empty).collect()
     }

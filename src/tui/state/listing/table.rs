@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use super::selection::{RowKey, Selection};
+use crate::text::width;
 
 /// Sort value of a cell.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,8 +33,9 @@ fn compare_texts(a: &str, b: &str) -> Ordering {
 /// Column that only exists if the table contains several named queues.
 pub const QUEUE: &str = "queue";
 pub(super) const LABEL: &str = "label";
+pub(super) const TREND: &str = "last 5 min";
 /// Headers of the columns that are shown only while a row has a value for them.
-pub(crate) const ON_DEMAND: [&str; 4] = [QUEUE, LABEL, "blocked", "cancelled"];
+const ON_DEMAND: [&str; 4] = [QUEUE, LABEL, "blocked", "cancelled"];
 
 /// A column of a list with rows of type `R`.
 pub struct Column<R: 'static> {
@@ -45,18 +47,25 @@ pub struct Column<R: 'static> {
     pub rank: u8,
     /// `None`: the list can't be sorted by this column.
     pub value: Option<fn(&R) -> Option<Value>>,
+    /// The text whose length decides how much room the column needs.
+    pub text: Option<fn(&R) -> &str>,
 }
 
 pub const fn fixed<R>(head: &'static str, cells: usize, right: bool, rank: u8) -> Column<R> {
-    Column { head, cells, most: cells, right, rank, value: None }
+    Column { head, cells, most: cells, right, rank, value: None, text: None }
 }
 
 /// A column of text that shares the remaining width.
 pub const fn growing<R>(head: &'static str, cells: usize, most: usize, rank: u8) -> Column<R> {
-    Column { head, cells, most, right: false, rank, value: None }
+    Column { head, cells, most, right: false, rank, value: None, text: None }
 }
 
 impl<R> Column<R> {
+    /// Lets the column take free room while `text` is cut, and give up room that `text` doesn't need.
+    pub(crate) const fn fitting(self, text: fn(&R) -> &str) -> Self {
+        Self { text: Some(text), ..self }
+    }
+
     /// Makes the column sortable by `value`.
     pub const fn by(self, value: fn(&R) -> Option<Value>) -> Self {
         Self { value: Some(value), ..self }
@@ -85,14 +94,41 @@ pub struct Table {
     pub order: Vec<usize>,
     /// Number of rows without the filter.
     pub total: usize,
+    /// The heads of the columns that this queue can't fill.
+    pub hidden: Vec<&'static str>,
+    /// The widest text that each column has had. It never shrinks, so that columns don't move as rows come and go.
+    pub widest: Vec<usize>,
 }
 
 impl Table {
     /// Filters and sorts `rows` again after any change, and updates the cursor. Rows that `keep` rejects don't belong
     /// to the list at all, so they aren't counted.
     pub fn arrange<'a, R: Row>(&mut self, rows: impl Iterator<Item = &'a R>, keep: impl Fn(&R) -> bool) {
+        self.arrange_indexed(rows.enumerate().filter(|(_, row)| keep(row)).collect());
+    }
+
+    pub(crate) fn shows_column(&self, head: &'static str) -> bool {
+        !self.hidden.contains(&head) && (!ON_DEMAND.contains(&head) || self.heads.contains(&Some(head)))
+    }
+
+    fn measure<R: Row>(&mut self, rows: &[(usize, &R)]) {
+        self.widest.resize(R::COLUMNS.len(), 0);
+        for (column, widest) in R::COLUMNS.iter().zip(&mut self.widest) {
+            let Some(text_of) = column.text else { continue };
+            for (_, row) in rows {
+                let text = text_of(row);
+                // No text has more cells than bytes.
+                if text.len() > *widest {
+                    *widest = width(text).max(*widest);
+                }
+            }
+        }
+    }
+
+    /// Arranges rows that come in their default order, each with the index at which it's stored.
+    pub(super) fn arrange_indexed<R: Row>(&mut self, mut shown: Vec<(usize, &R)>) {
+        self.measure(&shown);
         let words: Vec<String> = self.filter.split_whitespace().map(str::to_lowercase).collect();
-        let mut shown: Vec<(usize, &R)> = rows.enumerate().filter(|(_, row)| keep(row)).collect();
         self.total = shown.len();
         let is_used = |value: &fn(&R) -> Option<Value>| shown.iter().any(|(_, row)| value(row).is_some());
         let head = |column: &Column<R>| {
@@ -100,12 +136,15 @@ impl Table {
                 .value
                 .filter(|value| !ON_DEMAND.contains(&column.head) || is_used(value))
                 .map(|_| column.head)
+                .filter(|head| !self.hidden.contains(head))
         };
         self.heads = R::COLUMNS.iter().map(head).collect();
-        shown.retain(|(_, row)| {
-            let cells = row.cells();
-            words.iter().all(|word| cells.iter().any(|cell| cell.to_lowercase().contains(word)))
-        });
+        if !words.is_empty() {
+            shown.retain(|(_, row)| {
+                let cells = row.cells();
+                words.iter().all(|word| cells.iter().any(|cell| cell.to_lowercase().contains(word)))
+            });
+        }
         if let Some(value) = self.sort.and_then(|at| R::COLUMNS[at].value) {
             let mut valued: Vec<(Option<Value>, (usize, &R))> =
                 shown.into_iter().map(|r| (value(r.1), r)).collect();

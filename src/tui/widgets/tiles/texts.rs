@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use crate::diagnosis::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{FINDINGS, Facts, Level, Verdict};
-use crate::model::{Quality, Reading, Sample};
+use crate::model::{Holder, Quality, Reading, Sample};
 use crate::text::{age, count, counted, percent, rate, wrap};
 use crate::tui::paint::level_symbol;
 use crate::tui::state::Tile;
@@ -137,7 +137,8 @@ fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
 }
 
 pub(in crate::tui) fn named_holders(sample: &Sample) -> u64 {
-    sample.holders.value().into_iter().flatten().filter(|holder| !holder.name.is_empty()).count() as u64
+    sample.holders.value().into_iter().flatten().filter(|holder| Holder::is_name(&holder.name)).count()
+        as u64
 }
 
 fn stuck_leases(facts: Facts<'_>) -> Line {

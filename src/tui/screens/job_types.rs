@@ -1,0 +1,301 @@
+//! The list of job types: their counts, rates and trends.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Constraint, Layout, Rect};
+
+use crate::diagnosis::series::Curve;
+use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
+use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
+use crate::tui::paint::{self, Piece};
+use crate::tui::state::Screen;
+use crate::tui::state::lists::{COUNTED, List, TypeLine};
+use crate::tui::state::table::{Column, Row};
+use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
+use crate::tui::{Role, Ui};
+
+const BARS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
+/// Cells that a border needs besides its two texts.
+const BORDER: usize = 8;
+
+pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let is_current = ui.app.list() == List::Types;
+    let border = if is_current { Role::Focus } else { Role::Border };
+    let inner = draw_panel(ui, buf, area, border);
+    let empty = match ui.app.backlog() {
+        None => ("loading: jobs are counted every few seconds".to_owned(), Role::Unknown),
+        Some(b) => empty_list(Some(&b.ready), "no jobs waiting, running or failed"),
+    };
+    let below = u16::from(ui.app.screen() == Screen::Jobs);
+    let [rows, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(below)]).areas(inner);
+    let columns = columns(ui, inner.width);
+    let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty };
+    grid.draw_marked(
+        ui,
+        buf,
+        rows,
+        |line| ui.app.type_mark(&line.job_type),
+        |line, w| ui.app.backlog().map_or_else(Vec::new, |backlog| type_row(ui, backlog, line, w)),
+    );
+    if let Some(facts) = ui.app.backlog().and_then(|b| b.table.value()).filter(|_| below.height > 0) {
+        paint::draw_line(buf, below.x, below.y, below.width, &table_size(ui, facts));
+    }
+}
+
+/// Long names may take a third of the width, before the columns that matter least.
+fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
+    let mut columns: Vec<_> = TypeLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
+    let longest = ui.app.table(List::Types).widest.first().copied().unwrap_or(0);
+    columns[0].cells = columns[0].cells.max(longest.min(usize::from(room / 3)));
+    // The Overview has the trend, so a narrow Jobs screen has the other counts.
+    if ui.app.screen() == Screen::Jobs
+        && let Some(trend) = columns.last_mut()
+    {
+        trend.rank = 4;
+    }
+    columns
+}
+
+/// Draws the frame. On the Overview it has the queue's rates on the right, as far as the title leaves room.
+fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, border: Role) -> Rect {
+    let title = types_title(ui);
+    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
+    if ui.app.screen() != Screen::Overview || inner.is_empty() {
+        return inner;
+    }
+    let room = usize::from(area.width).saturating_sub(paint::pieces_width(&title) + BORDER);
+    let mut rates = queue_rates(ui);
+    while paint::pieces_width(&rates) > room {
+        rates.pop();
+    }
+    if !rates.is_empty() {
+        rates.push(ui.piece(" ", border));
+        let cells = paint::pieces_width(&rates) as u16;
+        paint::draw_line(buf, area.right() - cells - 2, area.y, cells, &rates);
+    }
+    inner
+}
+
+/// ` 4.0/s in · 3.1/s done · 0.9/s fail`. The figures are padded, so that their labels stay in place.
+fn queue_rates(ui: Ui<'_>) -> Vec<Piece> {
+    let now = ui.app.shown_now(ui.now).mono;
+    let mut pieces = Vec::new();
+    for (curve, name, role) in [
+        (Curve::Arrived, "in", Role::Arrived),
+        (Curve::Done, "done", Role::Done),
+        (Curve::Failed, "fail", Role::Failed),
+    ] {
+        let value = ui.app.series().and_then(|series| series.rate(curve, now));
+        let role = if value > Some(0.0) && !ui.app.is_stale(ui.now) { role } else { Role::Dim };
+        let value = value.map_or_else(|| "—".to_owned(), rate);
+        let gap = if pieces.is_empty() { "" } else { " ·" };
+        pieces.push(ui.piece(format!("{gap} {value:>5} {name}"), role));
+    }
+    pieces
+}
+
+/// Age of the per-type counts in seconds, and whether they are stale.
+fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
+    let (backlog, at) = ui.app.queue()?.backlog.as_ref()?;
+    let seconds = ui.app.shown_now(ui.now).mono.saturating_sub(*at).as_secs_f64();
+    Some((seconds, seconds > backlog.interval_ms as f64 / 500.0 + 5.0))
+}
+
+fn types_title(ui: Ui<'_>) -> Vec<Piece> {
+    let is_brief = ui.app.screen() == Screen::Overview;
+    let mut pieces = vec![ui.piece(if is_brief { "Jobs" } else { "Jobs by type" }, Role::Title)];
+    pieces.extend(filter_title(ui, List::Types));
+    let Some(b) = ui.app.backlog() else { return pieces };
+    if let Some(looked) = b.ready.value().filter(|l| l.more) {
+        let text = if looked.types.iter().any(|of| of.is_estimate) {
+            " · ready jobs by a sample".to_owned()
+        } else {
+            format!(" · oldest {} ready jobs only", format_cap(looked.seen))
+        };
+        pieces.push(ui.piece(text, Role::Accent));
+    }
+    if let Some((seconds, is_old)) = backlog_age(ui) {
+        let role = if is_old { Role::Warn } else { Role::Dim };
+        match ready_then_and_now(ui, b) {
+            Some((then, now)) if !is_brief => {
+                pieces.push(ui.piece(format!(" · {} ready {}", count(then), ago(seconds)), role));
+                pieces.push(ui.piece(format!(", {} now", count(now)), role));
+            }
+            _ => pieces.push(ui.piece(format!(" · counted {}", ago(seconds)), role)),
+        }
+    }
+    if !is_brief && let Some(done) = b.done.value().filter(|done| done.seen > 0) {
+        let text = format!(" · times of the last {} done", counted(done.seen, "job"));
+        pieces.push(ui.piece(text, Role::Dim));
+    }
+    let optional =
+        [JobState::Blocked, JobState::Cancelled].into_iter().filter(|s| !b.jobs_in(*s).is_unread());
+    let table = ui.app.table(List::Types);
+    let unread = COUNTED
+        .into_iter()
+        .filter(|s| table.shows_column(s.word()))
+        .chain(optional)
+        .filter_map(|s| Some((s, b.jobs_in(s).trouble()?)));
+    let mut problems: Vec<String> = unread.map(|(s, why)| format!("{}: {why}", s.word())).collect();
+    problems.extend(table_problems(b));
+    pieces.extend(problems.into_iter().map(|text| ui.piece(format!(" · {text}"), Role::Warn)));
+    pieces
+}
+
+/// The ready jobs of all types that aren't paused, and the newer count of the sample, if the two differ.
+fn ready_then_and_now(ui: Ui<'_>, b: &Backlog) -> Option<(u64, u64)> {
+    let types = b.ready.value().filter(|ready| !ready.more)?.types.iter();
+    let then = types.filter(|of| ui.app.pause_of(&of.job_type).is_none()).map(|of| of.jobs).sum();
+    let ready = &ui.app.sample()?.counts.ready;
+    let now = *ready.current().filter(|_| ready.quality() == Quality::Exact)?;
+    (then != now && now > 0).then_some((then, now))
+}
+
+/// Jobs that can't be claimed, unknown states, and triggers that put rows into notifications.
+fn table_problems(b: &Backlog) -> Vec<String> {
+    let mut out = Vec::new();
+    if let Some(i) = b.inconsistent.value() {
+        let (n, more) = (i.without_due + i.for_ever, if i.more { "≥" } else { "" });
+        if n > 0 {
+            out.push(format!("{more}{} can't be claimed", count(n)));
+        }
+        if i.parked > 0 {
+            out.push(format!("{more}{} parked forever", count(i.parked)));
+        }
+        out.extend(i.unknown_states.iter().map(|(state, _)| format!("unknown status {state}")));
+    }
+    let triggers = b.triggers.value().into_iter().flatten().filter(|t| t.carries_row);
+    out.extend(triggers.map(|t| format!("trigger {} sends row data", t.name)));
+    out
+}
+
+fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Piece>> {
+    let is_old = backlog_age(ui).is_some_and(|(_, is_old)| is_old);
+    let role = if is_old { Role::Dim } else { Role::Text };
+    let jobs = |state, found, cells| count_cell(ui, b, line, state, found, cells);
+    let time = |ms: Option<f64>, cells: usize| {
+        grid::right_cell(ui, &millis(ms), cells, if ms.is_some() { role } else { Role::Unknown })
+    };
+    let queue = line.named_queue.as_deref();
+    let kind = kind_within(&line.job_type, queue.filter(|_| w[1] > 0));
+    let (oldest, oldest_role) = match line.oldest {
+        _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),
+        None if line.of_sample.contains(&JobState::Ready) => ("none".to_owned(), Role::Dim),
+        None if b.ready.value().is_none_or(|ready| ready.may_miss_types()) => {
+            ("?".to_owned(), Role::Unknown)
+        }
+        None => (if line.jobs[0].is_some() { "?" } else { "none" }.to_owned(), Role::Dim),
+        Some(s) if ui.app.is_type_late(&line.job_type) && !is_old => (age(s), Role::Warn),
+        Some(s) => (age(s), role),
+    };
+    vec![
+        grid::text_cell(
+            ui,
+            if kind.is_empty() { "(no type)" } else { kind },
+            w[0],
+            grid::marked_role(ui, ui.app.type_mark(&line.job_type), role),
+        ),
+        grid::text_cell(ui, queue.unwrap_or("—"), w[1], role),
+        jobs(JobState::Ready, line.jobs[0], w[2]),
+        grid::right_cell(ui, &oldest, w[3], oldest_role),
+        jobs(JobState::Running, line.jobs[2], w[4]),
+        rate_cell(ui, line.rates.and_then(|rates| rates.done), w[5], Role::Text),
+        rate_cell(ui, line.rates.map(|rates| rates.failed), w[6], Role::Failed),
+        jobs(JobState::Failed, line.jobs[3], w[7]),
+        jobs(JobState::Scheduled, line.jobs[1], w[8]),
+        jobs(JobState::Blocked, line.blocked, w[9]),
+        jobs(JobState::Cancelled, line.cancelled, w[10]),
+        time(line.times.wait.p50, w[11]),
+        time(line.times.wait.p95, w[12]),
+        time(line.times.run.p50, w[13]),
+        time(line.times.run.p95, w[14]),
+        trend_cell(ui, &line.job_type, w[15]),
+    ]
+}
+
+fn count_cell(
+    ui: Ui<'_>,
+    b: &Backlog,
+    line: &TypeLine,
+    state: JobState,
+    found: Option<u64>,
+    cells: usize,
+) -> Vec<Piece> {
+    let mut quality = Quality::Exact;
+    let mut is_old = ui.app.is_stale(ui.now);
+    if !line.of_sample.contains(&state) {
+        let reading = b.jobs_in(state);
+        let Some(counted) = reading.value() else {
+            return grid::right_cell(ui, "—", cells, Role::Unknown);
+        };
+        if found.is_some() {
+            quality = counted.quality_of(&line.key);
+        } else if counted.may_miss_types() {
+            return grid::right_cell(ui, "?", cells, Role::Unknown);
+        }
+        is_old = !reading.is_current() || backlog_age(ui).is_some_and(|(_, is_old)| is_old);
+    }
+    let jobs = found.unwrap_or(0);
+    let role = match state {
+        _ if jobs == 0 || is_old => Role::Dim,
+        JobState::Failed => Role::Warn,
+        JobState::Running if ui.app.has_stuck_job(&line.job_type) => Role::Warn,
+        _ => Role::Text,
+    };
+    let mut text = with_quality(quality, &quality.digits(jobs));
+    if width(&text) > cells {
+        text = with_quality(quality, &format_cap(jobs / 1_000 * 1_000));
+    }
+    grid::right_cell(ui, &text, cells, role)
+}
+
+fn rate_cell(ui: Ui<'_>, per_second: Option<f64>, cells: usize, role: Role) -> Vec<Piece> {
+    let Some(per_second) = per_second else { return grid::right_cell(ui, "—", cells, Role::Unknown) };
+    let is_whole =
+        ui.app.sample().and_then(|s| s.activity.attempts.value()).is_some_and(|all| all.is_whole);
+    let quality = if is_whole { Quality::Exact } else { Quality::Estimate };
+    let role = if per_second == 0.0 || ui.app.is_stale(ui.now) { Role::Dim } else { role };
+    grid::right_cell(ui, &with_quality(quality, rate(per_second).trim_end_matches("/s")), cells, role)
+}
+
+/// Bars for the jobs that succeeded, on the type's own scale, and `×` where more attempts failed.
+fn trend_cell(ui: Ui<'_>, job_type: &str, cells: usize) -> Vec<Piece> {
+    let steps = ui.app.trend_of(job_type, cells);
+    let top = steps.iter().flatten().filter_map(|rates| rates.done).fold(0.0, f64::max);
+    let is_old = row_role(ui, |s| &s.activity.attempts) == Role::Dim;
+    let mut pieces = Vec::new();
+    for step in steps {
+        let done = step.and_then(|rates| rates.done).unwrap_or(0.0);
+        let (symbol, role) = match step {
+            None => (" ", Role::Dim),
+            Some(rates) if rates.failed > done => ("×", Role::Failed),
+            Some(_) if done == 0.0 => ("·", Role::Dim),
+            Some(_) => (BARS[(done / top * (BARS.len() - 1) as f64).round() as usize], Role::Done),
+        };
+        pieces.push(ui.piece(symbol, if is_old { Role::Dim } else { role }));
+    }
+    pieces
+}
+
+/// Dead rows come first, because many of them make claims slow.
+fn table_size(ui: Ui<'_>, t: &TableFacts) -> Vec<Piece> {
+    let share = |dead: u64| dead as f64 / (dead + t.live.unwrap_or(0)).max(1) as f64;
+    let (dead, role) = match t.dead {
+        None => ("—".to_owned(), Role::Unknown),
+        Some(n) if share(n) > 0.5 && n > 10_000 => {
+            (format!("~{} ({})", count(n), percent(share(n))), Role::Warn)
+        }
+        Some(n) => (format!("~{} ({})", count(n), percent(share(n))), Role::Dim),
+    };
+    let vacuum = match (t.vacuuming, t.autovacuumed) {
+        (true, _) => "running now".to_owned(),
+        (false, Some(at)) => ago((ui.app.server_now(ui.now) - at).as_seconds_f64()),
+        (false, None) => "never".to_owned(),
+    };
+    let (table, indexes) = (bytes_count(t.table_bytes), bytes_count(t.index_bytes));
+    vec![
+        ui.piece("dead rows ", Role::Dim),
+        ui.piece(dead, role),
+        ui.piece(format!(" · autovacuum {vacuum} · table {table} · indexes {indexes}"), Role::Dim),
+    ]
+}

@@ -1,0 +1,107 @@
+//! The marks of sick rows, and the order of the leases. They're worked out once for each sample, and not for each key or frame.
+
+use std::cmp::Reverse;
+use std::sync::{Arc, Weak};
+
+use crate::diagnosis::Level;
+use crate::diagnosis::sick::{Blamed, StuckLeases};
+use crate::diagnosis::why_job_waits::is_growing;
+use crate::model::{Backlog, Cause, JobRow, JobState, Lease, LeaseDetail, Sample};
+use crate::tui::state::App;
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::tui::state) struct Marks {
+    /// These only tell whether the data is still the same.
+    sample: Weak<Sample>,
+    backlog: Weak<Backlog>,
+    pub(super) stuck: StuckLeases,
+    pub(super) blamed: Blamed,
+    /// Indexes into the sample's leases.
+    pub(super) lease_order: Vec<usize>,
+}
+
+/// Brings the marks up to date with the data on the screen.
+pub(super) fn refresh(app: &mut App) {
+    let before = std::mem::take(&mut app.marks);
+    app.marks = updated(before, app).unwrap_or_default();
+}
+
+fn updated(mut marks: Marks, app: &App) -> Option<Marks> {
+    let queue = app.queue()?;
+    let (sample, arrived) = queue.sample.as_ref()?;
+    let backlog = queue.backlog.as_ref().map(|(backlog, _)| Arc::downgrade(backlog)).unwrap_or_default();
+    let is_same_sample = marks.sample.ptr_eq(&Arc::downgrade(sample));
+    if is_same_sample && marks.backlog.ptr_eq(&backlog) {
+        return Some(marks);
+    }
+    let facts = queue.facts(&app.setup, *arrived)?;
+    if !is_same_sample {
+        marks.stuck = StuckLeases::find(facts);
+        marks.lease_order = order_leases(sample, &marks.stuck);
+    }
+    marks.blamed = Blamed::find(facts, &queue.alerts);
+    Some(Marks { sample: Arc::downgrade(sample), backlog, ..marks })
+}
+
+/// Stuck leases come first. The others go by their start, which a renewal doesn't change.
+fn order_leases(sample: &Sample, stuck: &StuckLeases) -> Vec<usize> {
+    let leases = sample.leases.value().map_or(&[][..], Vec::as_slice);
+    let mut order: Vec<usize> = (0..leases.len()).collect();
+    // A long list is read by expiry while a person scrolls, so it has to stay in that order.
+    let is_short = sample.has_all_leases() && leases.len() <= LeaseDetail::FIRST_PAGES;
+    order.sort_by_cached_key(|at| {
+        let lease = &leases[*at];
+        let level = stuck.by_job.get(&lease.id).copied();
+        let by_start = is_short && level != Some(Level::Critical);
+        (Reverse(level), by_start.then(|| (lease.known_start(), lease.id.len(), &lease.id)))
+    });
+    order
+}
+
+impl App {
+    /// All leases in their default order, whatever the list's filter.
+    pub(crate) fn leases_worst_first(&self) -> impl Iterator<Item = &Lease> {
+        let all = self.sample().and_then(|sample| sample.leases.value()).map_or(&[][..], Vec::as_slice);
+        self.marks.lease_order.iter().filter_map(|at| all.get(*at))
+    }
+
+    pub(crate) fn lease_mark(&self, lease: &Lease) -> Option<Level> {
+        self.marks.stuck.by_job.get(&lease.id).copied()
+    }
+
+    pub(crate) fn job_mark(&self, job: &JobRow) -> Option<Level> {
+        if job.state != Some(JobState::Running) {
+            return None;
+        }
+        self.marks.stuck.by_job.get(&job.id).copied()
+    }
+
+    /// The mark of this worker's worst lease.
+    pub(crate) fn holder_mark(&self, name: &str) -> Option<Level> {
+        self.marks.stuck.by_holder.get(name).copied()
+    }
+
+    pub(crate) fn worker_mark(&self, name: &str) -> Option<Level> {
+        self.holder_mark(name).or(self.marks.blamed.workers.contains(name).then_some(Level::Warn))
+    }
+
+    pub(crate) fn type_mark(&self, name: &str) -> Option<Level> {
+        let Marks { stuck, blamed, .. } = &self.marks;
+        let sick = [&stuck.types, &blamed.types, &blamed.late_types, &blamed.failing_types];
+        sick.iter().any(|types| types.contains(name)).then_some(Level::Warn)
+    }
+
+    pub(crate) fn is_type_late(&self, name: &str) -> bool {
+        self.marks.blamed.late_types.contains(name)
+    }
+
+    pub(crate) fn has_stuck_job(&self, job_type: &str) -> bool {
+        self.marks.stuck.types.contains(job_type)
+    }
+
+    pub(crate) fn cause_mark(&self, cause: &Cause) -> Option<Level> {
+        let Blamed { do_jobs_fail, failing_types, .. } = &self.marks.blamed;
+        let fits = cause.types > 1 || failing_types.is_empty() || failing_types.contains(&cause.job_type);
+        (*do_jobs_fail && fits && is_growing(cause, self.sample()?.taken_at)).then_some(Level::Warn)
+    }
+}

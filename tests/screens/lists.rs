@@ -1,0 +1,186 @@
+//! Lists hold still, show what's sick, and have only the columns that the table can fill.
+
+use pgwake::model::*;
+use pgwake::tui::state::App;
+
+use crate::fixtures::*;
+use crate::view::{assert_shows, keys, rows, text};
+
+const SMALL: (u16, u16) = (80, 24);
+const LARGE: (u16, u16) = (200, 60);
+
+fn type_name(n: u64) -> String {
+    format!("type-{n:02}")
+}
+
+fn job(second: u64, n: u64, holder: &str, held_s: i64) -> Lease {
+    Lease { job_type: type_name(n), ..lease(second, second * 100 + n, holder, held_s, 3_600 - n as i64) }
+}
+
+/// A library without heartbeats. Each of its 60 types does 2 jobs a second, which take up to 12 s.
+fn library(second: u64, leases: Vec<Lease>) -> Sample {
+    let mut s = quiet(second);
+    s.ways.is_foreign = true;
+    s.workers = Reading::unknown(Trouble::NotApplicable("its workers don't report".into()));
+    let outcomes = Outcomes {
+        just_now: Tally { succeeded: 20, failed: 0 },
+        last_minute: Tally { succeeded: 120, failed: 0 },
+        last_success_s: Some(0.1),
+        ..Outcomes::default()
+    };
+    let types = (0..60).map(|n| TypeOutcomes {
+        job_type: type_name(n),
+        outcomes: outcomes.clone(),
+        runs: 120,
+        longest_run_s: Some(12.0),
+        longest_wait_s: Some(0.1),
+    });
+    let attempts = Attempts {
+        has_successes: true,
+        is_whole: true,
+        types: types.collect(),
+        all: outcomes,
+        ..Attempts::default()
+    };
+    s.activity.attempts = Reading::exact(attempts, s.taken_at);
+    hold(&mut s, leases, &[]);
+    s
+}
+
+/// Sends the sample, and counts by type that change every second.
+fn show(app: &mut App, second: u64, sample: Sample) {
+    let names: Vec<String> = (0..60).map(type_name).collect();
+    let counts: Vec<_> =
+        (1..).zip(&names).map(|(n, name)| (name.as_str(), n * second % 97, Some(0.1))).collect();
+    let mut backlog = no_backlog(second);
+    backlog.ready = looked(second, false, &counts);
+    backlog.running = looked(second, false, &counts);
+    send(app, second as f64, Event::Backlog(Box::new(backlog)));
+    send(app, second as f64, Event::Sample(Box::new(sample)));
+}
+
+fn watching(sample: Sample) -> App {
+    let mut app = connected(setup());
+    show(&mut app, END, sample);
+    app
+}
+
+/// The words of the last row that has `part`.
+#[track_caller]
+fn row_with(app: &App, part: &str) -> String {
+    let row = rows(app, SMALL).into_iter().rfind(|row| row.starts_with('│') && row.contains(part));
+    row.unwrap_or_else(|| panic!("no {part}\n{}", text(app, SMALL)))
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+#[test]
+fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
+    let mut app = connected(setup());
+    for second in END - 6..=END {
+        // Each worker is idle in every other sample.
+        let busy = (0..39).filter(|n| (n + second) % 2 == 0);
+        let mut leases: Vec<_> = busy.map(|n| job(second, n, &format!("pool-{n:02}"), 0)).collect();
+        leases.push(job(END, 57, "pool-39", 720));
+        let mut sample = library(second, leases);
+        sample.counts.ready = Reading::exact(9, sample.taken_at);
+        show(&mut app, second, sample);
+        if second == END - 6 {
+            continue;
+        }
+        let types: Vec<_> = app.types().iter().map(|line| line.job_type.clone()).collect();
+        assert_eq!(types, [57].into_iter().chain(0..57).chain(58..60).map(type_name).collect::<Vec<_>>());
+        let workers: Vec<_> = app.workers().iter().map(|line| line.name.clone()).collect();
+        assert_eq!(
+            workers,
+            [39].into_iter().chain(0..39).map(|n| format!("pool-{n:02}")).collect::<Vec<_>>()
+        );
+    }
+    assert_shows(&app, SMALL, &["▲ type-57", "▲ pool-39"]);
+    keys(&mut app, "4");
+    assert!(row_with(&app, "pool-39").contains("▲ pool-39 1 12m00s 12m ago"));
+    keys(&mut app, "3");
+    assert!(row_with(&app, "pool-39").starts_with("│ ▶▲"));
+    assert!(!row_with(&app, "pool-0").contains('▲'));
+}
+
+#[test]
+fn an_idle_holder_leaves_after_five_minutes() {
+    let mut app = watching(library(END, vec![job(END, 1, "pool-1", 0)]));
+    for (later, listed) in [(290, 1), (310, 0)] {
+        show(&mut app, END + later, library(END + later, Vec::new()));
+        assert_eq!(app.workers().len(), listed);
+    }
+}
+
+#[test]
+fn a_renewal_moves_no_lease() {
+    let mut app = connected(setup());
+    for left in [10, 30] {
+        show(&mut app, END, library(END, vec![lease(END, 1, "w", 5, left), lease(END, 2, "w", 4, 20)]));
+        assert_eq!(app.leases()[0].id, "1");
+    }
+}
+
+#[test]
+fn a_bad_deploy_shows_in_the_row_of_its_type() {
+    let mut app = connected(setup());
+    for second in (END - 80..=END).step_by(5) {
+        let mut sample = library(second, Vec::new());
+        let mut attempts = sample.activity.attempts.value().unwrap().clone();
+        if second > END - 40 {
+            attempts.types[1].outcomes.just_now = Tally { succeeded: 0, failed: 9 };
+        }
+        sample.activity.attempts = Reading::exact(attempts, sample.taken_at);
+        show(&mut app, second, sample);
+    }
+    let bad = row_with(&app, "type-01");
+    assert!(bad.contains(" 0 0.9 0 ▇") && bad.contains("× "), "{bad}");
+    let good = row_with(&app, "type-00");
+    assert!(good.contains(" 2.0 0 0 ▇") && !good.contains('×'), "{good}");
+}
+
+#[test]
+fn the_types_add_up_to_the_totals_of_the_sample() {
+    let app = watching(library(END, vec![job(END, 1, "w", 0), job(END, 2, "w", 0)]));
+    let [ready, running] =
+        [0, 2].map(|at| app.types().iter().filter_map(|line| line.jobs[at]).sum::<u64>());
+    assert_eq!((ready, running), (0, 2));
+}
+
+#[test]
+fn a_table_without_workers_gets_no_invented_one_and_no_empty_columns() {
+    let mut lease = Lease { since: None, ..job(END, 1, "a worker of mail", 0) };
+    lease.run.first_seen = Some(quiet(END).taken_at);
+    let mut sample = library(END, vec![lease]);
+    sample.activity.attempts = Reading::default();
+    sample.ways.unrecorded.times = true;
+    let mut app = watching(sample);
+    for screen in ["1", "2", "3", "4"] {
+        keys(&mut app, screen);
+        let shown = text(&app, LARGE);
+        for absent in ["a worker of", "heartbeat", "backend", "claims ok", "run p50", "done/s", "≥0"] {
+            assert!(!shown.contains(absent), "{absent}\n{shown}");
+        }
+    }
+    assert_shows(&app, SMALL, &["(not named: mail)", "the table names no workers"]);
+}
+
+#[test]
+fn a_long_name_takes_the_room_that_other_columns_leave() {
+    let name = "billing-worker-7d9f8b6c5d-x2k4p.eu-central-1.internal:4711";
+    let mut app = watching(library(END, vec![job(END, 1, name, 0)]));
+    for screen in ["3", "4"] {
+        keys(&mut app, screen);
+        assert_shows(&app, (120, 36), &[name]);
+    }
+}
+
+#[test]
+fn a_release_says_how_long_the_job_is_held_and_what_is_usual() {
+    let mut app = watching(library(END, vec![job(END, 1, "pool-1", 720)]));
+    let preview = preview(asked(&keys(&mut app, "3r")), "the job", None, 1);
+    send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(preview))));
+    assert_shows(&app, SMALL, &["held        for 12m00s, usually up to 12.0s"]);
+}
