@@ -28,8 +28,8 @@ SETTINGS = {
     "max_wal_size": "4GB",
     "maintenance_work_mem": "1GB",
 }
-#: The keys that help, the line of limits, and the first box.
-BELOW_VERDICT = re.compile("! all steps|NOTIFY queue.*limit|claim success.*reconnects|╭")
+#: The keys that help and the first box.
+BELOW_VERDICT = re.compile("! all steps|╭")
 BEGAN = time.monotonic()
 
 Item = TypeVar("Item")

@@ -105,8 +105,8 @@ fn the_leases_tile_counts_expired_and_long_leases() {
         long.run.timeout_s = Some(60.0);
         hold(s, vec![lease(END, 1, "a", 0, -5), long, lease(END, 3, "b", 0, 60)], &[]);
     });
-    assert_shows(&app, SMALL, &["│ 3 held by 2", "│ ▲ 2 stuck"]);
-    assert_shows(&app, (140, 42), &["│ ▲ 1 expired, 1 long"]);
+    assert_shows(&app, SMALL, &["│ 3 held by 2", "│ ✖ 2 stuck"]);
+    assert_shows(&app, (140, 42), &["│ ✖ 1 expired, 1 long"]);
 }
 
 #[test]

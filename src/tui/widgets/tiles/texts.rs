@@ -156,8 +156,9 @@ fn stuck_leases(facts: Facts<'_>) -> Line {
         }
     }
     if !kinds.is_empty() {
+        let level = if leases.abandoned() > 0 { Level::Critical } else { Level::Warn };
         let all = quality.count(leases.abandoned() + leases.long);
-        return Line::new([kinds.join(", "), format!("{all} stuck"), all], Role::Warn).marked(Level::Warn);
+        return Line::new([kinds.join(", "), format!("{all} stuck"), all], Role::Warn).marked(level);
     }
     if quality != Quality::Exact {
         return Line::new(["none found stuck", "not all read", "part read"], Role::Dim);
