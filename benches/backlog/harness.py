@@ -29,7 +29,7 @@ SETTINGS = {
     "maintenance_work_mem": "1GB",
 }
 #: The keys that help and the first box.
-BELOW_VERDICT = re.compile("! all steps|╭")
+BELOW_VERDICT = re.compile("! what to do|╭")
 BEGAN = time.monotonic()
 
 Item = TypeVar("Item")
@@ -108,7 +108,7 @@ class Dashboard:
         if "1 Overview" not in screen or self.ask_tmux("display-message", "-p", "#{pane_dead}").strip() != "0":
             output = self.ask_tmux("capture-pane", "-p", "-S", "-").strip()
             raise BrokenRun(f"{self.program} shows no dashboard for {self.database.name}: {' '.join(output.split())}")
-        lines = (line.strip() for line in screen.splitlines()[2:])
+        lines = (line.strip("▶ ") for line in screen.splitlines()[2:])
         return " ".join(takewhile(lambda line: line and not BELOW_VERDICT.search(line), lines))
 
     def read_interval(self) -> str:

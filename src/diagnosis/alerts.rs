@@ -145,6 +145,10 @@ impl QueueAlerts {
         FINDINGS.iter().enumerate().map(|(i, a)| (a, self.states.get(i).copied().unwrap_or_default()))
     }
 
+    pub(super) fn phase_of(&self, finding: &Finding) -> Phase {
+        self.all().find(|(alert, _)| *alert == finding).map_or(Phase::Ok, |(_, state)| state.phase)
+    }
+
     /// Firing alerts, the critical ones first.
     pub fn firing(&self) -> Vec<&'static Finding> {
         let mut firing: Vec<_> =

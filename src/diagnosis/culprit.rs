@@ -57,3 +57,9 @@ impl Facts<'_> {
         self.worst_type(|of| of.edge.unwrap_or(0.0) / self.wait_limit(Some(&of.job_type)))
     }
 }
+
+/// Whether `error` has the fixed parts of `pattern`, in order. `*` stands for the parts that vary.
+pub(crate) fn fits_pattern(error: &str, pattern: &str) -> bool {
+    let rest = pattern.split('*').try_fold(error, |rest, part| Some(rest.split_once(part)?.1));
+    !pattern.is_empty() && rest.is_some()
+}

@@ -4,7 +4,9 @@ use super::culprit::Culprit;
 use super::facts::Facts;
 use super::memo::Recent;
 use super::since::{Clues, Since};
-use crate::model::{Reading, Trouble, text_enum};
+use super::summary::{Spell, Summary};
+use crate::config::keys::Action;
+use crate::model::{Reading, Screen, Trouble, text_enum};
 use crate::text::counted;
 
 text_enum! {
@@ -55,6 +57,9 @@ pub struct Finding {
     pub(super) stops_claims: StopsClaims,
     /// Whether workers that can't connect would cause this finding.
     pub(super) may_be_lockout: bool,
+    pub(super) folds: Folds,
+    pub(super) rows: Rows,
+    pub(super) leads_to: LeadsTo,
     /// Markdown with placeholders.
     pub runbook: &'static str,
 }
@@ -71,7 +76,7 @@ macro_rules! finding {
         $($field:ident: $value:expr,)*
     ) => {
         pub(in crate::diagnosis) const FINDING: $crate::diagnosis::finding::Finding = {
-            use $crate::diagnosis::finding::{Began, Finding, Gauge, Lasts, Level, Needs, Scope, StopsClaims};
+            use $crate::diagnosis::finding::{Began, Finding, Folds, Gauge, Lasts, LeadsTo, Level, Needs, Rows, Scope, StopsClaims};
             Finding {
                 name: $name,
                 old_name: [$(Some($old_name),)? None][0],
@@ -87,6 +92,39 @@ macro_rules! finding {
     };
 }
 pub(super) use finding;
+
+/// Whether a finding is only a consequence while a more serious one holds. It has no row of its own then.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Folds {
+    Never,
+    Under(fn(&Finding) -> bool),
+}
+
+/// How a finding makes its rows among the problems. The functions start from the plain row.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Rows {
+    /// One row with the title, the culprits and the evidence, which has the whole damage.
+    Plain,
+    By(fn(Facts<'_>, Summary) -> Vec<Summary>),
+    /// Its damage outlasts it. `left` gets its open and solved problems, and returns what's left to do.
+    Lasting {
+        open: fn(Facts<'_>, Summary) -> Vec<Summary>,
+        left: fn(Facts<'_>, &[Spell]) -> Vec<Spell>,
+    },
+}
+
+/// Where the key of a finding's row leads, unless the row has a better step.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LeadsTo {
+    Jobs,
+    Causes,
+    Leases,
+    Workers,
+    Sessions,
+    WakeUps,
+    Events,
+    Table,
+}
 
 /// How the start of the problem is found.
 #[derive(Clone, Copy, Debug)]
@@ -195,6 +233,30 @@ impl Finding {
     /// Whether the screen gives this figure the finding's level while the finding is bad.
     pub(crate) fn rates(&self, figure: &str) -> bool {
         matches!(self.gauge, Gauge::Compares(name) | Gauge::Explains(name) if name == figure)
+    }
+
+    /// The key that shows the culprit.
+    pub(crate) fn key(&self) -> Action {
+        match self.leads_to {
+            LeadsTo::Jobs => Action::Show(Screen::Jobs),
+            LeadsTo::Causes => Action::Causes,
+            LeadsTo::Leases => Action::Show(Screen::Leases),
+            LeadsTo::Workers => Action::Show(Screen::Workers),
+            LeadsTo::Sessions => Action::Show(Screen::Sessions),
+            LeadsTo::WakeUps => Action::Show(Screen::WakeUps),
+            LeadsTo::Events => Action::Show(Screen::Events),
+            LeadsTo::Table => Action::Table,
+        }
+    }
+
+    /// Whether no job starts while this holds.
+    pub(super) fn stops_queue(&self) -> bool {
+        self.level == Level::Critical && self.scope != Scope::Server
+    }
+
+    /// Whether it explains why jobs wait.
+    pub(super) fn delays_jobs(&self) -> bool {
+        self.stops_queue() || self.stops_claims != StopsClaims::No
     }
 
     pub(crate) fn title_for(&self, judged: &Judged) -> &'static str {

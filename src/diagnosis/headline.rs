@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::alerts::QueueAlerts;
+use super::culprit::Culprit;
 use super::facts::{Facts, quantity};
 use super::finding::{Finding, Judged, Level, Verdict};
 use super::health::{Answer, WAITS};
@@ -72,22 +73,26 @@ pub(super) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Di
     if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
         found.detail += &format!(" · oldest page read {}", ago(seconds));
     }
-    let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
-    let paused = match names.as_slice() {
-        [] => return found,
-        all if all.contains(&"") => "the whole queue is paused".to_owned(),
-        [only] => format!("paused: {}", clean(only)),
-        [first, others @ ..] => format!("paused: {} and {} more", clean(first), others.len()),
-    };
+    let Some(paused) = describe_pauses(facts) else { return found };
     if found.level > Level::Ok {
         found.detail += &format!(" · {paused}");
         return found;
     }
-    if names.contains(&"") {
+    if facts.pauses().iter().any(|pause| pause.job_type.is_empty()) {
         (found.name, found.headline) = ("paused", "paused".to_owned());
     }
     found.detail = format!("{paused} · {}", found.detail);
     found
+}
+
+pub(crate) fn describe_pauses(facts: Facts<'_>) -> Option<String> {
+    let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
+    Some(match names.as_slice() {
+        [] => return None,
+        all if all.contains(&"") => "the whole queue is paused".to_owned(),
+        [only] => format!("paused: {}", clean(only)),
+        [first, others @ ..] => format!("paused: {} and {} more", clean(first), others.len()),
+    })
 }
 
 fn disconnected(
@@ -116,10 +121,10 @@ pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding
     problems_among(facts, alerts, |_| true)
 }
 
-fn problems_among(
+pub(super) fn problems_among(
     facts: Facts<'_>,
     alerts: &QueueAlerts,
-    counts: fn(&Finding) -> bool,
+    counts: impl Fn(&Finding) -> bool,
 ) -> Vec<(&'static Finding, Judged)> {
     let wanted = alerts.all().filter(|(finding, _)| counts(finding));
     let judged = wanted.map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
@@ -140,27 +145,34 @@ fn problems_among(
 fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
     let found = problems_among(facts, e.alerts, counts);
     let (finding, judged) = found.first()?;
+    let mut said = describe(finding, judged);
+    if judged.verdict == Verdict::Bad {
+        said.since = Some(start_of(facts, e, finding, &judged.culprits));
+    }
+    Some(said)
+}
+
+/// The words for a finding that is bad, or whose alert still fires.
+pub(super) fn describe(finding: &Finding, judged: &Judged) -> Diagnosis {
     // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
     if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {
         let detail = format!("this may still be true, but can't be checked: {why}");
-        return Some(answer(finding.name, finding.level, finding.title, detail));
+        return answer(finding.name, finding.level, finding.title, detail);
     }
     if judged.verdict != Verdict::Bad {
         let detail = format!("last problem: {} · now {}", finding.title, judged.figure);
-        return Some(answer("recovering", Level::Warn, "recovering", detail));
+        return answer("recovering", Level::Warn, "recovering", detail);
     }
-    let also = found.get(1).filter(|(_, judged)| judged.verdict == Verdict::Bad);
-    let also = also
-        .map_or_else(String::new, |(finding, judged)| format!(" · also: {}", finding.title_for(judged)));
+    answer(finding.name, finding.level, finding.title_for(judged), &judged.detail)
+}
+
+pub(super) fn start_of(facts: Facts<'_>, e: &Inputs<'_>, finding: &Finding, culprits: &[Culprit]) -> Since {
     let watched = Watched {
-        phase: e.alerts.all().find(|(alert, _)| alert == finding).map(|(_, state)| state.phase)?,
+        phase: e.alerts.phase_of(finding),
         seconds: e.series.length(e.mono).as_secs_f64() - facts.age_s,
         past: e.series.past(),
     };
-    Some(Diagnosis {
-        since: Some(onset::find(facts, finding, judged, watched)),
-        ..answer(finding.name, finding.level, finding.title_for(judged), format!("{}{also}", judged.detail))
-    })
+    onset::find(facts, finding, culprits, watched)
 }
 
 fn flow(facts: Facts<'_>) -> Diagnosis {

@@ -1,8 +1,9 @@
 //! Since when a finding has been true: by the times in the database, or else by when pgwake first saw it.
 
 use super::alerts::Phase;
+use super::culprit::Culprit;
 use super::facts::Facts;
-use super::finding::{Began, Finding, Judged};
+use super::finding::{Began, Finding};
 use super::since::{Clues, Since};
 use crate::model::{Reading, Rebuilt};
 
@@ -18,7 +19,12 @@ pub(super) struct Watched<'a> {
     pub past: Option<&'a Reading<Rebuilt>>,
 }
 
-pub(super) fn find(facts: Facts<'_>, finding: &Finding, judged: &Judged, watched: Watched<'_>) -> Since {
+pub(super) fn find(
+    facts: Facts<'_>,
+    finding: &Finding,
+    culprits: &[Culprit],
+    watched: Watched<'_>,
+) -> Since {
     let now = facts.sample.taken_at;
     let first_seen = match watched.phase {
         Phase::Ok => now,
@@ -32,7 +38,7 @@ pub(super) fn find(facts: Facts<'_>, finding: &Finding, judged: &Judged, watched
     let past = watched.past.filter(|past| was_there || past.at().is_some_and(|at| at >= first_seen));
     let evidence = match finding.began {
         Began::WhenFirstSeen => None,
-        Began::By(date) => date(Clues { facts, culprits: &judged.culprits, past }),
+        Began::By(date) => date(Clues { facts, culprits, past }),
     };
     let seen = Since { at: first_seen, or_earlier: was_there };
     evidence.filter(|since| since.at <= first_seen).unwrap_or(seen)

@@ -7,7 +7,7 @@ use super::old_keys::with_old_keys;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::lease_counts::LeaseCounts;
-use crate::diagnosis::{Facts, Finding, Phase, Reconnects, State, Tracker};
+use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, State, Tracker};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Quality, Reading, Sample, ScanReason, Server,
     WorkerRow,
@@ -44,6 +44,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "channels": properties.map(|f| f.all_channels().collect::<Vec<_>>()),
         "taken_at": s.taken_at,
         "diagnosis": diagnosis(&found),
+        "problems": tracker.problem_rows(s).iter().map(problem).collect::<Vec<_>>(),
         "pauses": s.pauses.value(),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
         "queue_full_in_seconds": full_in,
@@ -114,6 +115,24 @@ pub(super) fn diagnosis(found: &Diagnosis) -> Value {
         "detail": found.detail,
         "since": found.since.map(|since| since.at),
         "since_or_earlier": found.since.map(|since| since.or_earlier),
+    })
+}
+
+fn problem(row: &Problem) -> Value {
+    let summary = &row.summary;
+    json!({
+        "name": row.finding.name,
+        "level": row.level().word(),
+        "state": row.stage.word(),
+        "headline": summary.title,
+        "detail": summary.evidence,
+        "damage": (!summary.damage.is_empty()).then_some(&summary.damage),
+        "error": summary.error,
+        "workers": summary.workers(),
+        "since": row.since.map(|since| since.at),
+        "since_or_earlier": row.since.map(|since| since.or_earlier),
+        "until": row.until,
+        "consequences": row.consequences.iter().map(|it| it.finding.name).collect::<Vec<_>>(),
     })
 }
 

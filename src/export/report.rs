@@ -1,22 +1,25 @@
 //! The hand-over report: a few lines of Markdown for a chat or a ticket. It has no payloads and no secrets.
 
 use std::fmt::Write;
+use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 
 use super::happenings::{self, describe_audited, describe_past, describe_pause};
-use super::text::{DATE_AND_TIME, figure, since_text};
+use super::text::{DATE_AND_TIME, figure, since_text, time_text};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::series::Series;
-use crate::diagnosis::{FINDINGS, Facts, Level, Tracker, Verdict, is_server_wide};
+use crate::diagnosis::{Facts, Level, Problem, Stage, Tracker, is_server_wide};
 use crate::model::{Audited, Reading, Sample, Server};
 use crate::text::{age, count, counted, rate, without_credentials};
 
 /// Queues in trouble that get a section.
 const QUEUES: usize = 8;
 const CAUSES: usize = 3;
-/// Lines of each list of events.
+/// Entries of each list of events or problems.
 const LINES: usize = 10;
+const ACTIONS: usize = 50;
+const WORKERS: usize = 5;
 
 pub(crate) struct Report<'a> {
     pub address: &'a str,
@@ -36,6 +39,9 @@ pub(crate) struct QueueReport<'a> {
     pub diagnosis: Diagnosis,
     pub facts: Option<Facts<'a>>,
     pub series: &'a Series,
+    pub problems: Arc<[Problem]>,
+    /// Newest first.
+    pub solved: Vec<&'a Problem>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,8 +65,7 @@ impl Report<'_> {
         };
         let (address, at) = (quoted(self.address), self.written_at.format(DATE_AND_TIME));
         let mut out = format!("**pgwake report** on {address}{label}, written {at}{by}\n");
-        let is_shown =
-            |(at, queue): &(usize, &QueueReport<'_>)| *at == 0 || queue.diagnosis.level > Level::Ok;
+        let is_shown = |(at, queue): &(usize, &QueueReport<'_>)| *at == 0 || queue.has_news();
         let (mut shown, healthy): (Vec<_>, Vec<_>) = self.queues.iter().enumerate().partition(is_shown);
         shown.sort_by_key(|(_, queue)| std::cmp::Reverse(queue.diagnosis.level));
         for (place, (_, queue)) in shown.iter().take(QUEUES).enumerate() {
@@ -69,7 +74,7 @@ impl Report<'_> {
         if shown.len() > QUEUES {
             let _ = writeln!(
                 out,
-                "\nNot healthy either: {}.",
+                "\nLeft out: {} with problems.",
                 counted((shown.len() - QUEUES) as u64, "more queue")
             );
         }
@@ -77,9 +82,9 @@ impl Report<'_> {
             let _ = writeln!(out, "\nHealthy: {}.", counted(healthy.len() as u64, "other queue"));
         }
         if !self.happened.is_empty() {
-            write_entries(&mut out, "What happened", &self.happened);
+            write_entries(&mut out, "What happened", &self.happened, LINES);
         }
-        write_entries(&mut out, "What was done", &self.done);
+        write_entries(&mut out, "What was done", &self.done, ACTIONS);
         match (self.done.is_empty(), self.has_audit) {
             (true, true) => out.push_str("- Nothing is on record for the last hour.\n"),
             (_, false) => out.push_str("- Other people's releases and retries aren't on record here.\n"),
@@ -89,11 +94,11 @@ impl Report<'_> {
     }
 }
 
-fn write_entries(out: &mut String, title: &str, entries: &[Entry]) {
+fn write_entries(out: &mut String, title: &str, entries: &[Entry], most: usize) {
     let _ = writeln!(out, "\n**{title}** (UTC)\n");
     let mut entries: Vec<&Entry> = entries.iter().collect();
     entries.sort_by_key(|entry| entry.at);
-    let left_out = entries.len().saturating_sub(LINES);
+    let left_out = entries.len().saturating_sub(most);
     if left_out > 0 {
         let _ = writeln!(out, "- {} left out", counted(left_out as u64, "earlier event"));
     }
@@ -102,7 +107,66 @@ fn write_entries(out: &mut String, title: &str, entries: &[Entry]) {
     }
 }
 
+fn write_problem(out: &mut String, label: &str, row: &Problem, now: DateTime<Utc>) {
+    let summary = &row.summary;
+    let when = match (row.since, row.until) {
+        (Some(since), Some(until)) => {
+            let earlier = if since.or_earlier { " or earlier" } else { "" };
+            format!(", from {}{earlier} to {}", time_text(since.at, now), time_text(until, now))
+        }
+        (Some(since), None) => format!(", {}", since_text(since, now)),
+        (None, _) => String::new(),
+    };
+    let _ = writeln!(out, "- {label}: {}{when}", quoted(&summary.title));
+    if !summary.damage.is_empty() {
+        let _ = writeln!(out, "  - Damage: {}", quoted(&summary.damage));
+    }
+    if let Some(error) = &summary.error {
+        let _ = writeln!(out, "  - Error: {}", quoted(error));
+    }
+    let workers = summary.workers();
+    for name in workers.iter().take(WORKERS) {
+        let _ = writeln!(out, "  - Worker: {}", quoted(name));
+    }
+    if workers.len() > WORKERS {
+        let _ = writeln!(out, "  - {} left out", counted((workers.len() - WORKERS) as u64, "more worker"));
+    }
+    let _ = writeln!(out, "  - Evidence: {}", quoted(&summary.evidence));
+    for Problem { summary, .. } in &row.consequences {
+        let _ =
+            writeln!(out, "  - Effect: {}", quoted(&format!("{}: {}", summary.title, summary.evidence)));
+    }
+}
+
 impl QueueReport<'_> {
+    fn has_news(&self) -> bool {
+        self.diagnosis.level > Level::Ok
+            || !self.problems.is_empty()
+            || self.solved.iter().any(|row| !is_server_wide(row.finding))
+    }
+
+    fn write_problems(&self, out: &mut String, is_first: bool, now: DateTime<Utc>) {
+        for (place, row) in self.problems.iter().enumerate().take(LINES) {
+            if place == 0 || row.stage != Stage::Recovering && (is_first || !is_server_wide(row.finding)) {
+                write_problem(
+                    out,
+                    if row.stage == Stage::Over { "Left to do" } else { "Problem" },
+                    row,
+                    now,
+                );
+            }
+        }
+        for row in self.solved.iter().take(LINES) {
+            if is_first || !is_server_wide(row.finding) {
+                write_problem(out, "Over", row, now);
+            }
+        }
+        let left_out = self.problems.len().saturating_sub(LINES) + self.solved.len().saturating_sub(LINES);
+        if left_out > 0 {
+            let _ = writeln!(out, "- {} left out", counted(left_out as u64, "more problem"));
+        }
+    }
+
     /// Problems of the server are listed only under the first queue.
     fn write(&self, out: &mut String, is_first: bool) {
         let found = &self.diagnosis;
@@ -110,21 +174,20 @@ impl QueueReport<'_> {
             found.since.zip(self.facts).map(|(since, facts)| since_text(since, facts.sample.taken_at));
         let since = since.map(|since| format!(", {since}")).unwrap_or_default();
         let _ = writeln!(out, "\n**{}** in {}{since}\n", found.headline, quoted(self.name));
-        let _ = writeln!(out, "- Evidence: {}", quoted(&found.detail));
-        let Some(facts) = self.facts else { return };
-        for finding in FINDINGS.iter().filter(|f| f.name != found.name && (is_first || !is_server_wide(f)))
-        {
-            let judged = finding.judge(facts);
-            if judged.verdict == Verdict::Bad {
-                let _ = writeln!(out, "- Also {}: {}", finding.title_for(&judged), quoted(&judged.detail));
-            }
+        if self.problems.first().is_none_or(|worst| worst.stage == Stage::Over) {
+            let _ = writeln!(out, "- Evidence: {}", quoted(&found.detail));
         }
+        let Some(facts) = self.facts else { return };
+        self.write_problems(out, is_first, facts.sample.taken_at);
         let _ = writeln!(out, "- Figures: {}", quoted(&figures(facts)));
         if let Some(past) = self.series.past().and_then(describe_past) {
             let _ = writeln!(out, "- Before: {}", quoted(&past));
         }
         let causes = facts.backlog.and_then(|backlog| backlog.causes.value());
-        if let Some(all) = causes {
+        // Beside the error of an incident, everyday errors would mislead.
+        let has_error =
+            self.problems.iter().chain(self.solved.iter().copied()).any(|row| row.summary.error.is_some());
+        if !has_error && let Some(all) = causes {
             for cause in all.causes.iter().filter(|c| !c.cause.is_empty()).take(CAUSES) {
                 let jobs = all.quality_of(cause).counted(cause.all_jobs(), "job");
                 let _ = writeln!(out, "- Error of {jobs}: {}", quoted(&cause.cause));
@@ -167,6 +230,8 @@ pub(crate) fn of_samples<'a>(
             diagnosis: tracker.diagnose(sample),
             facts: Some(tracker.facts(sample)),
             series: tracker.series(&sample.queue)?,
+            problems: tracker.problem_rows(sample),
+            solved: tracker.queue(&sample.queue)?.problems.solved(sample.taken_at).collect(),
         })
     };
     let mut queues: Vec<QueueReport<'a>> = samples.iter().filter_map(queue).collect();

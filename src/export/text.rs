@@ -15,8 +15,12 @@ pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
 
 /// `since 03:07:12 UTC (5m02s)`, with the date if it's another day.
 pub(super) fn since_text(since: Since, now: DateTime<Utc>) -> String {
-    let format = if since.at.date_naive() == now.date_naive() { "%H:%M:%S UTC" } else { DATE_AND_TIME };
-    since.describe(&since.at.format(format).to_string(), now)
+    since.describe(&time_text(since.at, now), now)
+}
+
+pub(super) fn time_text(at: DateTime<Utc>, now: DateTime<Utc>) -> String {
+    let format = if at.date_naive() == now.date_naive() { "%H:%M:%S UTC" } else { DATE_AND_TIME };
+    at.format(format).to_string()
 }
 
 /// A figure with its quality: `1,204`, `>=10,000`, `~412/s`, `- (no privilege)`.
@@ -72,6 +76,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
             let _ = writeln!(out, "  finished jobs aren't read: {gap}");
         }
         list_findings(&mut out, tracker.facts(s), at == 0);
+        for row in tracker.problem_rows(s).iter().filter(|row| row.summary.failed.is_some()) {
+            let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);
+        }
     }
     out
 }

@@ -135,6 +135,9 @@ pub struct JobMatch {
     /// Also retries jobs that somebody cancelled or gave up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cancelled: bool,
+    /// Only the jobs with these ids.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ids: Option<Vec<String>>,
 }
 
 /// The row version of a job that was shown to the user: its ctid (`place`) and the transaction that wrote it. Any

@@ -240,6 +240,7 @@ async fn preview_matching(
 ) -> Result<(), Error> {
     let (jobs, more) = queue.matching(session, action, only, MAX_JOBS).await?;
     let what = match action {
+        JobAction::Release if only.ids.is_some() => "stuck job",
         JobAction::Release if only.live => "lease",
         JobAction::Release => "expired lease",
         JobAction::Retry if only.cancelled && !only.careful => "failed or cancelled job",
@@ -279,7 +280,10 @@ async fn preview_matching(
             counted(MAX_JOBS.unsigned_abs(), "job")
         ));
     }
-    if only.live && action == JobAction::Release {
+    if only.live && action == JobAction::Release && only.ids.is_some() && only.workers.is_none() {
+        preview.warnings.push("If a worker still runs one of these jobs, that job runs twice.".to_owned());
+        preview.typed_confirmation = Some(("the number of jobs".to_owned(), jobs.len().to_string()));
+    } else if only.live && action == JobAction::Release {
         let names = only.workers.as_deref().unwrap_or_default().join(", ");
         preview.warnings.push(format!(
             "This includes leases that haven't expired. If {names} is still alive, its jobs run twice."

@@ -1,4 +1,4 @@
-//! The lines at the top of every screen: status line and headline.
+//! The status line at the top of every screen.
 
 use std::time::Duration;
 
@@ -8,14 +8,13 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 
 use super::paint::{self, Piece, level_symbol, pieces_width, shorten_middle};
-use super::state::{Playing, QueueState, VerdictText};
+use super::state::{Playing, QueueState};
 use super::widgets::reading::whole_seconds;
 use super::{Role, Ui};
 use crate::config::keys::Action;
-use crate::diagnosis::headline::Diagnosis;
-use crate::diagnosis::{Level, is_server_wide};
+use crate::diagnosis::is_server_wide;
 use crate::model::{Embedded, ListenState, Role as ServerRole, Server};
-use crate::text::{age, ago, count, counted, width};
+use crate::text::{age, ago, counted, width};
 
 /// A part of the top line. In a narrow terminal the parts with the highest `rank` are left out.
 struct Part {
@@ -246,38 +245,4 @@ fn sample_age(ui: Ui<'_>) -> Option<Piece> {
     } else {
         ui.piece(format!("sampled {}", ago(age)), Role::Dim)
     })
-}
-
-/// Names the worst problem of the other queues, and returns whether there is one.
-pub(super) fn draw_trouble_elsewhere(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> bool {
-    let Some(other) = ui.app.trouble_elsewhere(ui.now) else { return false };
-    let (row, key) = (&other.row, ui.app.keys().key_text(Action::Queues));
-    let more =
-        if other.more > 0 { format!(", and {} more", count(other.more as u64)) } else { String::new() };
-    let name = shorten_middle(&row.name, usize::from(area.width / 3));
-    let text = format!(" {} {name}: {}{more}", level_symbol(row.level()), row.verdict.headline);
-    let hint = super::widgets::rows::key_hints(ui, &[(&key, "all queues")]);
-    let room = usize::from(area.width).saturating_sub(pieces_width(&hint));
-    let text = ui.piece(paint::shorten(&text, room), Role::for_level(row.level()));
-    let pieces: Vec<Piece> = [text, ui.piece("  ", Role::Text)].into_iter().chain(hint).collect();
-    paint::draw_line(buf, area.x, area.y, area.width, &pieces);
-    true
-}
-
-/// Draws the verdict from row `y` of the terminal: whether work is getting done, and if not, why. Returns its height.
-pub(super) fn draw_headline(ui: Ui<'_>, buf: &mut Buffer, area: Rect, y: u16, d: &Diagnosis) -> u16 {
-    let mut style = ui.style(Role::for_level(d.level));
-    if d.level >= Level::Warn {
-        style = style.add_modifier(Modifier::REVERSED);
-    }
-    let size = (area.width, area.height);
-    let text = VerdictText::new(d, size);
-    let headline = format!(" {} {} ", level_symbol(d.level), d.headline);
-    let pieces = [(headline, style), ui.piece(format!(" {}", text.beside), Role::Text)];
-    paint::draw_line(buf, area.x, area.y + y, area.width, &pieces);
-    let (x, cells) = (area.x + VerdictText::INDENT, area.width - VerdictText::INDENT);
-    for (y, line) in (area.y + y + 1..).zip(&text.below) {
-        paint::draw_text(buf, x, y, cells, line, ui.style(Role::Text));
-    }
-    text.rows().max(ui.app.verdict_rows(size))
 }

@@ -1,16 +1,14 @@
-//! Key hints: runbook steps for the worst problem, and the most useful keys at the bottom of every screen.
+//! Key hints: which keys work here, and the most useful keys at the bottom of every screen.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Aim, Msg, Screen, WorkerSetup, aim_of, can_work_here, start_operation};
+use super::state::{Msg, Screen, WorkerSetup, can_work_here, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
-use crate::config::keys::{Action, Binding, Scope};
-use crate::diagnosis::headline::Diagnosis;
-use crate::diagnosis::{Finding, Judged, find};
+use crate::config::keys::{Action, Binding};
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
 
@@ -51,107 +49,8 @@ fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, 
     paint::draw_line(buf, area.x, area.y, area.width, &pieces);
 }
 
-/// Draws the keys for the worst problem's runbook steps, and returns whether there are any.
-pub(super) fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect, diagnosis: &Diagnosis) -> bool {
-    let found = find(diagnosis.name).map(|(_, finding)| finding);
-    let judged = found.zip(ui.app.finding_facts(ui.now)).map(|(finding, facts)| finding.judge(facts));
-    let mut hints = found
-        .zip(judged.as_ref())
-        .map_or_else(Vec::new, |(finding, judged)| step_hints(ui, finding, judged));
-    let resume = resume_hint(ui, judged.as_ref());
-    let has_steps = found.is_some() || resume.is_some();
-    if let Some(hint) = resume {
-        hints.retain(|other| other.binding != hint.binding);
-        hints.push(Hint { rank: hints.len() as u8 + 1, ..hint });
-    }
-    if let Some(hint) = table_hint(ui) {
-        hints.retain(|other| other.binding != hint.binding);
-        hints.insert(0, hint);
-    }
-    if let Some(binding) = ui.app.keys().binding(Action::Alerts).filter(|_| has_steps) {
-        hints.retain(|h| h.binding != binding);
-        let keys = ui.app.keys().key_text(Action::Alerts);
-        hints.push(Hint { binding, keys, word: "all steps", rank: 0 });
-    }
-    let has_hints = !hints.is_empty();
-    if has_hints {
-        draw_hints(ui, buf, area, vec![ui.piece("   ", Role::Text)], hints);
-    }
-    has_hints
-}
-
-/// A key that changes a row is offered only if the finding has a culprit. Unless the cursor is on the culprit, the key
-/// that selects it comes first: `5 K end session`.
-fn step_hints<'a>(ui: Ui<'a>, finding: &Finding, judged: &Judged) -> Vec<Hint<'a>> {
-    let mut hints: Vec<Hint<'_>> = Vec::new();
-    let mut screen: Option<(&Binding, Option<Aim>)> = None;
-    let actions = finding.actions().filter(|action| would_help(ui, *action));
-    for binding in actions.filter_map(|action| ui.app.keys().binding(action)) {
-        let keys = ui.app.keys().key_text(binding.action);
-        let hint = Hint { binding, keys, word: binding.short, rank: hints.len() as u8 + 1 };
-        if let Action::Show(shown) = binding.action {
-            let aim = aim_of(ui.app, judged, binding.action);
-            if shown != ui.app.screen() || aim.as_ref().is_some_and(|aim| !is_selected(ui, aim)) {
-                hints.push(hint);
-            }
-            screen = Some((binding, aim));
-            continue;
-        }
-        let aim = screen.as_ref().and_then(|(_, aim)| aim.as_ref());
-        let needs_row = binding.action.is_about_a_row();
-        if !is_allowed(ui, binding) || needs_row && aim.is_none() {
-            continue;
-        }
-        if is_here(ui, binding) && (!needs_row || aim.is_some_and(|aim| is_selected(ui, aim))) {
-            hints.push(hint);
-        } else if let Some((screen, _)) = screen {
-            hints.retain(|h| h.binding != screen || h.word != screen.short);
-            hints.push(after_key(ui, screen, hint));
-        }
-    }
-    hints
-}
-
-fn is_selected(ui: Ui<'_>, aim: &Aim) -> bool {
-    ui.app.list() == aim.list && ui.app.table(aim.list).selection.is_on(&aim.key)
-}
-
-/// Puts the key of `screen` in front of a hint. A click on the hint shows that screen.
-fn after_key<'a>(ui: Ui<'a>, screen: &'a Binding, hint: Hint<'a>) -> Hint<'a> {
-    let keys = format!("{} {}", ui.app.keys().key_text(screen.action), hint.keys);
-    Hint { binding: screen, keys, ..hint }
-}
-
-/// The keys that resume the selected type, if it's paused.
-fn resume_hint<'a>(ui: Ui<'a>, judged: Option<&Judged>) -> Option<Hint<'a>> {
-    ui.app.selected_pause().filter(|pause| !pause.is_read_only)?;
-    let binding = ui.app.keys().binding(Action::Pause).filter(|binding| is_allowed(ui, binding))?;
-    let hint = Hint { binding, keys: ui.app.keys().key_text(Action::Pause), word: "resume", rank: 1 };
-    if ui.app.offers(Scope::Types) {
-        return Some(hint);
-    }
-    // If the screen's key selects a culprit, the next key would pause that type.
-    let show = Action::Show(Screen::Jobs);
-    let has_culprit = judged.is_some_and(|judged| aim_of(ui.app, judged, show).is_some());
-    Some(after_key(ui, ui.app.keys().binding(show).filter(|_| !has_culprit)?, hint))
-}
-
-/// The key for a guessed table, or for another table that looks like a queue.
-fn table_hint(ui: Ui<'_>) -> Option<Hint<'_>> {
-    let word = match ui.app.facts() {
-        _ if ui.app.playing().is_some() => return None,
-        Some(facts) if facts.is_guessed => "how pgwake reads this table",
-        _ if ui.app.live().offers.iter().any(|offer| offer.doubt.is_none()) => {
-            "another table looks like a queue"
-        }
-        _ => return None,
-    };
-    let binding = ui.app.keys().binding(Action::Table)?;
-    Some(Hint { binding, keys: ui.app.keys().key_text(Action::Table), word, rank: 0 })
-}
-
 /// Whether a key of a runbook would do anything in this queue.
-fn would_help(ui: Ui<'_>, action: Action) -> bool {
+pub(super) fn would_help(ui: Ui<'_>, action: Action) -> bool {
     ui.app.sample().is_none_or(|s| match action {
         Action::Worker => s.ways.library.is_none(),
         _ if is_refused(s, action) => false,
@@ -178,13 +77,13 @@ fn is_refused(sample: &Sample, action: Action) -> bool {
 }
 
 /// Whether the key works on this screen, with the row that is selected.
-fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
+pub(super) fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
     is_allowed(ui, binding)
         && ui.app.offers(binding.scope)
         && !matches!(binding.action, Action::Job(action) if !start_operation::fits_selected(ui.app, action))
 }
 
-fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
+pub(super) fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
     match binding.action {
         Action::CancelQuery | Action::Terminate => ui.app.setup().read_only.is_none(),
         action => !action.changes() || ui.app.read_only().is_none(),

@@ -5,6 +5,7 @@ mod frame;
 mod hints;
 mod paint;
 mod panes;
+mod problems;
 mod screens;
 pub mod screenshot;
 pub mod state;
@@ -94,11 +95,10 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(board) = ui.app.board() {
         return screens::queues::draw(ui, buf, below(2), board);
     }
-    let diagnosis = ui.app.diagnosis(ui.now);
-    let steps = 2 + frame::draw_headline(ui, buf, area, 2, &diagnosis);
-    let top = steps + u16::from(hints::draw_steps(ui, buf, row(steps), &diagnosis));
-    let top = top + u16::from(frame::draw_trouble_elsewhere(ui, buf, row(top)));
-    let body = widgets::guide::draw(ui, buf, below(top));
+    let used = problems::draw(ui, buf, Rect { height: problems::LINES, ..row(2) });
+    // A lesson needs every line of a small terminal.
+    let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
+    let body = widgets::guide::draw(ui, buf, below(2 + if has_lesson { used } else { problems::LINES }));
     let body = panes::draw_around(ui, buf, body);
     match ui.app.screen() {
         Screen::Overview => screens::overview::draw(ui, buf, body),

@@ -90,3 +90,25 @@ async fn actions_of_a_colleague_appear_once_and_so_do_my_own() {
     assert!(events.contains("job 1000 retried by ") && events.contains(": before you came"), "{events}");
     assert!(!events.contains("job 1001 retried by "), "{events}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_jobs_are_released_from_their_row_and_others_keep_running() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    let running = "
+        insert into pgwake.jobs (job_type, status, attempts, locked_by, lease_token, locked_until, started_at)
+        select 'export', 'running', 1, worker, gen_random_uuid(), now() + '1 h', now() - held::interval
+        from (values ('w-1', '3 h'), ('w-2', '3 h'), ('w-1', '0 s')) v(worker, held)";
+    client.batch_execute(running).await.unwrap();
+    let mut screen = Screen::start(&[db.conninfo(), "--profile", "jobs"], &[], (80, 24));
+    screen.wait_for("▶▲ 2 jobs take far too long");
+    screen.press("\r");
+    screen.wait_for("release 2 jobs");
+    screen.press("r");
+    screen.wait_for("Type the number of jobs");
+    screen.press("2\r");
+    screen.wait_for("2 jobs released");
+    let left =
+        client.query_one("select id::int from pgwake.jobs where status = 'running'", &[]).await.unwrap();
+    assert_eq!(left.get::<_, i32>(0), 3);
+}

@@ -70,11 +70,11 @@ fn the_named_worker_is_released_wherever_the_cursor_was() {
 #[test]
 fn the_verdict_offers_a_key_alone_only_while_the_cursor_is_on_the_culprit() {
     let mut app = dead_workers();
-    assert_shows(&app, SIZE, &["   4 r release"]);
+    assert_shows(&app, SIZE, &["r release\n"]);
     keys(&mut app, "4");
-    assert_shows(&app, SIZE, &["\n   r release"]);
+    assert_shows(&app, SIZE, &["r release\n"]);
     keys(&mut app, "G");
-    assert_shows(&app, SIZE, &["   4 r release"]);
+    assert_shows(&app, SIZE, &["4 workers\n"]);
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_culprit_that_is_not_listed_selects_nobody_else() {
 #[test]
 fn without_a_culprit_no_key_is_offered_that_ends_a_session() {
     let app = scene(|s| s.vitals.queue_usage = Reading::exact(0.5, s.taken_at));
-    assert_shows(&app, SIZE, &["notification queue fills", "   5 sessions"]);
+    assert_shows(&app, SIZE, &["notification queue fills", "5 sessions\n"]);
     assert!(!text(&app, SIZE).contains("end session"));
 }
 

@@ -323,13 +323,18 @@ fn a_read_only_server_and_a_full_notification_queue_have_their_own_headline() {
 }
 
 #[test]
-fn the_most_serious_finding_is_named_first_and_the_next_one_beside_it() {
+fn the_most_serious_finding_is_named_first_and_its_consequences_fold_under_it() {
     let app = after(|t, s| {
         abandoned_queue(s);
         s.vitals.oldest_ready = Reading::exact(Some(75.0), s.taken_at);
         hold(s, vec![lease(t, 1, "dead", 900, -600)], &[]);
     });
-    expect(&app, "no-worker", Level::Critical, "also: leases stay expired");
+    expect(&app, "no-worker", Level::Critical, "1,204 ready");
+    let top = crate::view::rows(&app, (120, 36))[2..5].join("\n");
+    assert!(
+        top.contains("as a result, leases stay expired, oldest ready job is late") && !top.contains('▲'),
+        "{top}"
+    );
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod operation;
 mod overview;
 mod panes;
 mod pictures;
+mod problems;
 mod queues;
 mod series;
 mod sizes;

@@ -30,6 +30,8 @@ fn a_click_selects_the_row_it_is_on_in_every_list() {
     for screen in ['1', '2', '3', '4', '5', '7'] {
         let mut app = busy();
         press(&mut app, Key::Char(screen));
+        // A problem or its culprit has the cursor.
+        press(&mut app, if screen == '1' { Key::Tab } else { Key::Home });
         let (rows, zones) = drawn(&app);
         let below = cursor(&rows) as u16 + 1;
         let msg = zones.click(10, below).unwrap_or_else(|| panic!("screen {screen}: nothing to click"));

@@ -266,7 +266,7 @@ fn job_keys_do_nothing_when_no_job_is_selected() {
 #[test]
 fn ending_a_session_needs_its_pid_typed_and_shows_the_result() {
     let mut app = busy();
-    assert_eq!(keys(&mut app, "5K"), []);
+    assert_eq!(keys(&mut app, "5gK"), []);
     let shown = popup(&app).preview.clone().unwrap();
     assert_eq!(shown.warnings, ["It blocks pid 4251 (billing), and 1 behind them."]);
     assert_eq!(keys(&mut app, "\n"), [], "not without the pid");

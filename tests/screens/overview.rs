@@ -36,11 +36,11 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     let mut app = locked();
     let shown = rows(&app, 120, END as f64);
     assert!(shown[1].contains("5 Sessions ✖") && !shown[1].contains("Workers ✖"), "{}", shown[1]);
-    assert!(shown[2].starts_with(" ✖ ready rows are locked "), "{}", shown[2]);
-    assert!(shown[3].contains("5 K end session") && shown[3].contains("! all steps"), "{}", shown[3]);
+    assert!(shown[2].starts_with("▶✖ ready rows are locked "), "{}", shown[2]);
+    assert!(shown[2].ends_with("5 sessions"), "{}", shown[2]);
     press(&mut app, Key::Char('5'));
     let there = rows(&app, 120, END as f64);
-    assert!(there[3].trim_start().starts_with("K end session"), "{}", there[3]);
+    assert!(there[2].ends_with("K end session"), "{}", there[2]);
     // In a narrow terminal, the names are short.
     let narrow = &rows(&locked(), 60, END as f64)[1];
     assert!(narrow.contains("1 Home  2 Jobs  3 Leases  4 Work  5 Sess✖"), "{narrow}");
@@ -74,7 +74,7 @@ fn a_vital_sign_beyond_its_limit_is_never_healthy() {
     s.vitals.claim_success = Reading::exact(Some(0.589), s.taken_at);
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
-    assert!(shown[2].starts_with(" ▲ claims return no jobs"), "{}", shown[2]);
+    assert!(shown[2].starts_with("▶▲ claims return no jobs"), "{}", shown[2]);
     assert!(shown.concat().contains("▲ 58.9% succeed"), "{shown:?}");
 }
 

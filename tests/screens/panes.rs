@@ -80,7 +80,7 @@ fn causes_that_differ_only_at_their_end_have_different_rows() {
 }
 
 #[test]
-fn a_long_verdict_wraps_and_its_rows_are_given_back_only_after_a_while() {
+fn a_long_verdict_wraps_and_nothing_below_it_moves() {
     let mut app = sized(connected(setup()), SMALL);
     let mut lock = |second: u64, application: &str| {
         let mut s = quiet(second);
@@ -91,17 +91,12 @@ fn a_long_verdict_wraps_and_its_rows_are_given_back_only_after_a_while() {
         s.evidence.locked_rows = Reading::exact(LockedRows { seen: 20, by: vec![by] }, s.taken_at);
         send(&mut app, second as f64, Event::Sample(Box::new(s)));
         let shown = rows(&app, SMALL);
-        let steps = shown.iter().position(|row| row.contains("all steps")).unwrap();
-        let words = shown[2..steps].join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(words.ends_with(&app.diagnosis(end()).detail), "{words}");
-        steps
+        let words = shown[2..5].join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(words.contains("locked the first 20 jobs"), "{words}");
+        shown.iter().position(|row| row.starts_with('╭'))
     };
-    let long =
-        lock(END, "the nightly export of all orders to the warehouse of the eastern region, second part");
-    assert!(long > 4);
+    let long = lock(END, "the nightly export of all orders to the warehouse of the eastern region");
     assert_eq!(lock(END + 1, "psql"), long);
-    assert_eq!(lock(END + 20, "psql"), long);
-    assert!(lock(END + 40, "psql") < long);
 }
 
 #[test]

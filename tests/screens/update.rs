@@ -93,7 +93,7 @@ fn screens_change_by_digit_and_by_arrow() {
 #[test]
 fn tab_goes_through_the_lists_of_a_screen() {
     let mut app = calm();
-    for list in [List::Causes, List::Workers, List::Tiles, List::Types] {
+    for list in [List::Workers, List::Causes, List::Tiles, List::Types] {
         press(&mut app, Key::Tab);
         assert_eq!((app.screen(), app.list()), (Screen::Overview, list));
     }

@@ -95,7 +95,7 @@ fn behind(shown: NaiveTime, now: NaiveTime) -> Duration {
 
 /// The words of a headline without the numbers in it.
 fn headline(line: &str) -> String {
-    let words = line.trim().trim_start_matches(['✔', '?', '▲', '✖', ' ']);
+    let words = line.trim().trim_start_matches(['▶', '✔', '?', '▲', '✖', ' ']);
     let words = words.split("  ").next().unwrap_or_default();
     words.split(' ').filter(|w| !w.contains(|c: char| c.is_ascii_digit())).collect::<Vec<_>>().join(" ")
 }

@@ -94,6 +94,7 @@ impl OperationArgs {
             cause: self.cause.clone(),
             careful: self.careful,
             cancelled: self.cancelled,
+            ids: None,
         };
         for (is_given, option, fits) in [
             (self.careful, "--careful", JobAction::Retry),

@@ -17,6 +17,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(Finding::stops_queue),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Events,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

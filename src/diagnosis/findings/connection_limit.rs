@@ -17,6 +17,9 @@ finding! {
     needs: Needs::Sessions,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 /// On a full server, it's enough that a job has waited this many seconds while nothing runs.

@@ -1,7 +1,9 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::failed_jobs;
 use crate::diagnosis::series::TREND_SPAN;
+use crate::diagnosis::summary::Summary;
 use crate::model::{Attempts, FailingSpell, Outcomes, SeenEnds};
 use crate::text::{age, count, counted, rate};
 
@@ -17,6 +19,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Lasting { open: rows, left: failed_jobs::left_behind },
+    leads_to: LeadsTo::Causes,
 }
 
 /// Fewer failed jobs than this may be a coincidence.
@@ -50,9 +55,49 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::without(reading, "the table doesn't say how attempts ended")
 }
 
+/// A row for each failing type, or one for all if nothing succeeds.
+fn rows(facts: Facts<'_>, mut plain: Summary) -> Vec<Summary> {
+    let attempts = facts.sample.activity.attempts.current();
+    if let Some(attempts) = attempts
+        && blamed_type(attempts).is_some()
+    {
+        return rows_by_type(facts, attempts);
+    }
+    if let Some(Culprit::Failures { job_type, error }) = plain.culprits.last() {
+        plain.subject = job_type.clone().unwrap_or_default();
+        plain.error = error.clone();
+    }
+    let outcomes = attempts.map(|all| all.of_type(&plain.subject).map_or(&all.all, |of| &of.outcomes));
+    vec![failed_jobs::with_damage(facts, plain, outcomes.map_or(0, |of| of.retrying))]
+}
+
+fn rows_by_type(facts: Facts<'_>, attempts: &Attempts) -> Vec<Summary> {
+    let mut rows = Vec::new();
+    for of in &attempts.types {
+        let Some(evidence) = sentence(attempts, Some(&of.job_type), &of.outcomes) else { continue };
+        let error = of.outcomes.error.clone();
+        let failures = Culprit::Failures { job_type: Some(of.job_type.clone()), error: error.clone() };
+        let row = Summary {
+            subject: of.job_type.clone(),
+            title: FINDING.title.to_owned(),
+            evidence,
+            error,
+            culprits: vec![Culprit::Type(of.job_type.clone()), failures],
+            ..Summary::default()
+        };
+        rows.push(failed_jobs::with_damage(facts, row, of.outcomes.retrying));
+    }
+    // By order of magnitude, so that similar rows don't keep changing places.
+    rows.sort_by_key(|row| (std::cmp::Reverse(row.jobs.checked_ilog10()), row.subject.clone()));
+    rows
+}
+
 fn began(clues: Clues<'_>) -> Option<Since> {
     let attempts = clues.facts.sample.activity.attempts.current();
-    let job_type = attempts.and_then(blamed_type).map(|(name, _)| name).filter(|name| !name.is_empty());
+    let job_type = match clues.culprits {
+        [Culprit::Type(name), ..] if !name.is_empty() && attempts.and_then(blamed_type).is_some() => Some(name.as_str()),
+        _ => None,
+    };
     if attempts.is_none_or(|attempts| by_table(clues.facts, attempts).is_none())
         && let Some(seen) = clues.facts.sample.activity.seen_ends
         && let Some(watched) = by_account(clues.facts)

@@ -16,6 +16,11 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| {
+        cause.delays_jobs() || [super::type_waits::FINDING, super::oldest_ready::FINDING].contains(cause)
+    }),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Jobs,
 }
 
 /// The backlog must grow by this share of the jobs that end, and by [`JOBS`] within the span of a rate.

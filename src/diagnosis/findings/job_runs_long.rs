@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::stuck::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
+use crate::diagnosis::stuck_jobs;
 use crate::model::Lease;
 use crate::text::{age, counted};
 
@@ -18,6 +19,11 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| {
+        [super::no_worker::FINDING, super::table_locked::FINDING, super::nothing_finishes::FINDING].contains(cause)
+    }),
+    rows: Rows::By(stuck_jobs::long),
+    leads_to: LeadsTo::Leases,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

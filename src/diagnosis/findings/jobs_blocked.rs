@@ -16,6 +16,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Leases,
 }
 
 /// Seconds that a library may take to pass a key on.

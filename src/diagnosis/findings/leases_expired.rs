@@ -1,6 +1,7 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::stuck_jobs;
 use crate::model::Rescuer;
 use crate::text::{ago, counted};
 
@@ -17,6 +18,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
+    folds: Folds::Under(|cause| cause.stops_queue() || *cause == super::worker_gone::FINDING),
+    rows: Rows::By(stuck_jobs::abandoned),
+    leads_to: LeadsTo::Leases,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

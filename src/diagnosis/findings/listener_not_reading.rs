@@ -16,6 +16,9 @@ finding! {
     needs: Needs::Sessions,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| *cause == super::notify_queue_fills::FINDING),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -18,6 +18,9 @@ finding! {
     needs: Needs::Sessions,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| *cause == super::notify_queue_fills::FINDING),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 /// Judges p99 of the open transactions: with fewer than a hundred listeners, that's the oldest. Whether a session listens

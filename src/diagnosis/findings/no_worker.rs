@@ -16,6 +16,9 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
+    folds: Folds::Under(Finding::stops_queue),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Workers,
 }
 
 /// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.

@@ -19,6 +19,9 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: false,
+    folds: Folds::Under(Finding::stops_queue),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Leases,
 }
 
 /// Seconds without a job starting or finishing that count as a stall: twice what the running types usually take.

@@ -16,6 +16,9 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: true,
+    folds: Folds::Under(Finding::delays_jobs),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Workers,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -17,6 +17,11 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| {
+        [super::notify_queue_fills::FINDING, super::listener_transaction::FINDING, super::listener_not_reading::FINDING].contains(cause)
+    }),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -17,6 +17,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

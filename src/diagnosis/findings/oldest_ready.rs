@@ -15,6 +15,11 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
+    folds: Folds::Under(|cause| {
+        cause.delays_jobs() || [super::type_waits::FINDING, super::never_claimed::FINDING, super::jobs_blocked::FINDING].contains(cause)
+    }),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Jobs,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

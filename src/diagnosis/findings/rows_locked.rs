@@ -16,6 +16,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| *cause == super::table_locked::FINDING),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 /// Among this few due jobs, the share of the locked ones changes with each job that arrives.

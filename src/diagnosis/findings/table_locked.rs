@@ -16,6 +16,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Sessions,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -15,6 +15,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Events,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -18,6 +18,9 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
+    folds: Folds::Under(Finding::stops_queue),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Jobs,
 }
 
 /// A job type counts as skipped if it has waited this many times as long as any type that gets done.

@@ -14,6 +14,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Never,
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Table,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

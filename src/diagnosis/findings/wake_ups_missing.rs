@@ -16,6 +16,9 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
+    folds: Folds::Under(Finding::stops_queue),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::WakeUps,
 }
 
 /// When wake-ups work, an idle worker claims a job within this many seconds.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::orphans::{Death, Held};
 use crate::diagnosis::stuck::LeaseJudge;
+use crate::diagnosis::stuck_jobs;
 use crate::model::Lease;
 use crate::text::counted;
 
@@ -20,6 +21,9 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
+    folds: Folds::Under(|cause| *cause == super::no_worker::FINDING),
+    rows: Rows::By(stuck_jobs::abandoned),
+    leads_to: LeadsTo::Workers,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -17,6 +17,9 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Suspect,
     may_be_lockout: false,
+    folds: Folds::Under(Finding::stops_queue),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Workers,
 }
 
 /// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.

@@ -11,6 +11,7 @@ use crate::diagnosis::alerts::{Change, State};
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::finding::Finding;
 use crate::diagnosis::headline::{Diagnosis, Inputs, diagnose};
+use crate::diagnosis::problem::Problem;
 use crate::diagnosis::series::{Curve, Series};
 use crate::model::{Backlog, Reading, Sample};
 
@@ -66,6 +67,11 @@ impl Watch {
 
     pub fn diagnose(&self, sample: &Sample) -> Diagnosis {
         self.with_inputs(sample, diagnose)
+    }
+
+    pub(crate) fn problem_rows(&self, sample: &Sample) -> Arc<[Problem]> {
+        let Some(queue) = self.queue(&sample.queue) else { return Arc::default() };
+        self.with_inputs(sample, |inputs| queue.problems.rows(inputs))
     }
 
     pub(in crate::diagnosis) fn with_inputs<T>(

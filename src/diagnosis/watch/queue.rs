@@ -11,8 +11,10 @@ use super::totals::WorkerTotals;
 use crate::config::Thresholds;
 use crate::diagnosis::alerts::{Change, QueueAlerts};
 use crate::diagnosis::facts::Facts;
+use crate::diagnosis::headline::Inputs;
+use crate::diagnosis::problem_log::ProblemLog;
 use crate::diagnosis::series::Series;
-use crate::model::{Backlog, Holder, Sample};
+use crate::model::{Backlog, Holder, LinkState, Sample};
 
 /// How much of each series a fleet keeps.
 const KEPT_IN_FLEET: Duration = Duration::from_secs(120);
@@ -35,6 +37,7 @@ pub struct QueueWatch<V = ()> {
     pub backlog: Option<(Arc<Backlog>, Duration)>,
     pub series: Series,
     pub alerts: QueueAlerts,
+    pub(crate) problems: ProblemLog,
     pub(crate) channels: Vec<String>,
     pub(crate) totals: WorkerTotals,
     pub(crate) reconnects: Reconnects,
@@ -109,6 +112,18 @@ impl<V: Default> QueueWatch<V> {
         let mut alerts = std::mem::take(&mut self.alerts);
         let changes = alerts.observe(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
         self.alerts = alerts;
+        if !rules.is_in_fleet {
+            let mut problems = std::mem::take(&mut self.problems);
+            let facts = Some(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
+            problems.observe(&Inputs {
+                facts,
+                alerts: &self.alerts,
+                series: &self.series,
+                link: &LinkState::Up,
+                mono,
+            });
+            self.problems = problems;
+        }
         changes
     }
 

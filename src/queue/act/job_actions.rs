@@ -301,6 +301,10 @@ async fn find_matching(
             more |= row.field::<bool>(4)?;
         }
     }
+    if let Some(ids) = &only.ids {
+        let ids: std::collections::HashSet<&String> = ids.iter().collect();
+        jobs.retain(|job| ids.contains(&job.id));
+    }
     Ok((jobs, more))
 }
 

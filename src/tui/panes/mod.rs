@@ -3,6 +3,7 @@
 mod events;
 mod jobs;
 mod page;
+mod problems;
 mod queues;
 mod sessions;
 mod tiles;
@@ -85,6 +86,7 @@ fn describe(mut page: Page<'_>) -> (String, Rows) {
         List::Sessions => app.selected_session().map(|line| sessions::session(&mut page, line)),
         List::Events => app.selected_event().map(|line| events::event(&mut page, line)),
         List::Tiles => app.selected_tile().map(|tile| tiles::tile(&mut page, tile)),
+        List::Problems => app.selected_problem().map(|row| problems::problem(&mut page, row)),
         List::Queues => app.selected_row().map(|row| queues::row(&mut page, row)),
     };
     if title.is_none() {

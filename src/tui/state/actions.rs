@@ -40,8 +40,12 @@ pub(super) fn copy_selected(app: &mut App, now: Now) -> Option<Intent> {
         List::Sessions if key.is_some_and(|key| key.token.is_empty()) => "the pid",
         List::Sessions | List::Queues | List::Tiles => "the name",
         List::Events => "the event",
+        List::Problems => "the problem",
     };
     let text = match list {
+        List::Problems => {
+            app.selected_problem().map(|row| format!("{}: {}", row.summary.title, row.summary.evidence))
+        }
         List::Events => app.selected_event().map(|line| line.text.clone()),
         _ => key.map(|key| key.id.clone()).filter(|id| list != List::Queues || !id.is_empty()),
     };

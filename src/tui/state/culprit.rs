@@ -7,7 +7,7 @@ use super::listing::table::Row;
 use super::{App, Screen, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::why_job_waits::is_growing;
-use crate::diagnosis::{Culprit, FINDINGS, Judged, find};
+use crate::diagnosis::{Culprit, FINDINGS, Problem, fits_pattern};
 use crate::model::{Cause, Lease, Now};
 
 /// The row of a culprit. It may be beyond the end of a list that was cut, or not read yet.
@@ -16,8 +16,8 @@ pub(crate) struct Aim {
     pub key: RowKey,
 }
 
-/// The row that `action` selects for this verdict. `None` if the evidence points to no row of that list.
-pub(crate) fn aim_of(app: &App, judged: &Judged, action: Action) -> Option<Aim> {
+/// The row that `action` selects for these culprits. `None` if the evidence points to no row of that list.
+pub(crate) fn aim_of(app: &App, culprits: &[Culprit], action: Action) -> Option<Aim> {
     let list = match action {
         Action::Show(Screen::Jobs) => List::Types,
         Action::Show(Screen::Leases) => List::Leases,
@@ -26,8 +26,8 @@ pub(crate) fn aim_of(app: &App, judged: &Judged, action: Action) -> Option<Aim> 
         Action::Causes => List::Causes,
         _ => return None,
     };
-    let direct = judged.culprits.iter().find_map(|culprit| row_of(app, list, culprit));
-    let key = direct.or_else(|| judged.culprits.iter().find_map(|culprit| row_near(app, list, culprit)))?;
+    let direct = culprits.iter().find_map(|culprit| row_of(app, list, culprit));
+    let key = direct.or_else(|| culprits.iter().find_map(|culprit| row_near(app, list, culprit)))?;
     Some(Aim { list, key })
 }
 
@@ -78,24 +78,24 @@ fn likeliest_cause<'a>(app: &'a App, job_type: Option<&str>, error: Option<&str>
     })
 }
 
-/// Whether `error` has the fixed parts of `pattern`, in order. `*` stands for the parts that vary.
-fn fits_pattern(error: &str, pattern: &str) -> bool {
-    let rest = pattern.split('*').try_fold(error, |rest, part| Some(rest.split_once(part)?.1));
-    !pattern.is_empty() && rest.is_some()
-}
-
-/// After `action` has shown a list, selects the verdict's culprit, if the verdict offers this key.
+/// After `action` has shown a list, selects the culprit of the selected problem if its runbook has this key. Otherwise it
+/// selects that of a problem whose row shows the key.
 pub(super) fn select_for_verdict(app: &mut App, action: Action, now: Now) {
-    let found = find(app.diagnosis(now).name);
-    if let Some((alert, _)) = found.filter(|(_, finding)| finding.actions().any(|named| named == action)) {
-        select_for_alert(app, alert, action, now);
+    let is_offered = |row: &&Problem| row.finding.key() == action;
+    let is_named =
+        |row: &&Problem| row.until.is_none() && row.finding.actions().any(|named| named == action);
+    let selected = app.selected_problem().filter(|row| is_offered(row) || is_named(row));
+    let mut rows = selected.into_iter().chain(app.problem_lines.iter().filter(is_offered));
+    if let Some(aim) = rows.find_map(|row| aim_of(app, &row.summary.culprits, action)) {
+        app.notice = None;
+        select(app, aim, now);
     }
 }
 
 /// After `action` has shown a list, selects the culprit of this alert.
 pub(super) fn select_for_alert(app: &mut App, alert: usize, action: Action, now: Now) {
     let judged = FINDINGS.get(alert).zip(app.finding_facts(now)).map(|(alert, facts)| alert.judge(facts));
-    if let Some(aim) = judged.and_then(|judged| aim_of(app, &judged, action)) {
+    if let Some(aim) = judged.and_then(|judged| aim_of(app, &judged.culprits, action)) {
         app.notice = None;
         select(app, aim, now);
     }

@@ -25,7 +25,9 @@ fn report(app: &App, now: Now) -> Report<'_> {
     let (world, shown) = (app.world(), app.shown_now(now));
     let others =
         world.queues.iter().filter(|queue| app.queue().is_none_or(|shown| shown.name != queue.name));
-    let is_trouble = |line: &&Line| matches!(line.tone, Tone::Warn | Tone::Bad) || line.alert.is_some();
+    let is_trouble = |line: &&Line| {
+        matches!(line.tone, Tone::Warn | Tone::Bad) && !line.is_operation || line.alert.is_some()
+    };
     // The report's times are the server's, as in the verdict.
     let offset = app.server_now(now) - shown.wall;
     let entry = |line: &Line| Entry { at: line.wall + offset, text: line.text.clone() };
@@ -33,6 +35,11 @@ fn report(app: &App, now: Now) -> Report<'_> {
         true => entry(line),
         false => Entry { text: format!("{}, by {}", line.text, app.setup.operator), ..entry(line) },
     };
+    let actions = world.log.newest().rev().filter(|line| line.tone == Tone::Action || line.is_operation);
+    let mut done: Vec<Entry> = actions.map(action).collect();
+    if let Some(what) = &world.log.under_way {
+        done.push(Entry { at: app.server_now(now), text: format!("still under way: {what}") });
+    }
     Report {
         address: world.server.as_ref().map_or(&app.setup.target, |server| &server.address),
         label: app.setup.label.as_deref(),
@@ -40,7 +47,7 @@ fn report(app: &App, now: Now) -> Report<'_> {
         written_by: &app.setup.operator,
         queues: app.queue().into_iter().chain(others).map(|queue| of_queue(app, queue, now)).collect(),
         happened: world.log.newest().rev().filter(is_trouble).map(entry).collect(),
-        done: world.log.newest().rev().filter(|line| line.tone == Tone::Action).map(action).collect(),
+        done,
         has_audit: world.has_audit,
     }
 }
@@ -51,5 +58,11 @@ fn of_queue<'a>(app: &'a App, queue: &'a QueueState, now: Now) -> QueueReport<'a
         diagnosis: app.diagnosis_of(queue, now),
         facts: queue.facts(&app.setup, app.shown_now(now).mono),
         series: &queue.series,
+        problems: app.judge(queue, now, |inputs| queue.problems.rows(inputs)),
+        solved: queue
+            .newest()
+            .into_iter()
+            .flat_map(|sample| queue.problems.solved(sample.taken_at))
+            .collect(),
     }
 }

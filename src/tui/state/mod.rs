@@ -20,14 +20,14 @@ mod listing;
 mod log;
 mod navigation;
 mod past;
+mod problems;
 mod queues;
 mod setup;
 pub mod timeline;
 mod update;
-mod verdict;
 mod world;
 
-pub(super) use culprit::{Aim, aim_of};
+pub(super) use culprit::aim_of;
 pub(super) use details::PANE_FROM;
 pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
 pub(super) use embedded_worker::can_work_here;
@@ -44,11 +44,11 @@ pub use past::time::Past;
 pub use past::{history, playback};
 pub use setup::{FleetPart, Setup, WorkerSetup};
 pub use update::update;
-pub(super) use verdict::VerdictText;
 pub use world::{QueueState, World};
 
 pub use crate::model::Screen;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -57,7 +57,7 @@ use crate::config::Keymap;
 use crate::config::keys::{Key, Scope};
 use crate::diagnosis::headline::{self, Diagnosis, Inputs};
 use crate::diagnosis::series::Series;
-use crate::diagnosis::{Finding, FleetView, Judged};
+use crate::diagnosis::{Finding, FleetView, Judged, Problem};
 use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample};
 use dialogs::dialog::Dialog;
 use listing::lists::{List, TypeLine, WorkerLine, arrange};
@@ -95,9 +95,9 @@ pub enum Msg {
     Fleet(Box<FleetView>),
 }
 
-/// Screen rows that a full-height list can't use: four lines at the top, the frame, the column headers and the footer.
+/// Screen rows that a full-height list can't use: five lines at the top, the frame, the column headers and the footer.
 /// Used to compute the page size.
-pub const LIST_CHROME: u16 = 8;
+pub const LIST_CHROME: u16 = 9;
 
 /// State of the dashboard. Only [`update()`] changes it.
 #[derive(Clone, Debug, Default)]
@@ -145,7 +145,9 @@ pub struct App {
     pub theme: usize,
     /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,
-    verdict_room: verdict::Room,
+    problem_lines: Arc<[Problem]>,
+    /// Whether a person has moved the cursor of the Overview to a list. Until then, the problems have it.
+    has_left_problems: bool,
     selected_job: details::SelectedJob,
     board: Board,
     /// Whether going back from the Overview leads to the table of all queues.
@@ -260,6 +262,7 @@ impl App {
             Scope::Everywhere => true,
             Scope::Replay => self.playing.is_some(),
             _ if self.board.is_open => false,
+            Scope::Types | Scope::Failed if self.list() == List::Problems => true,
             Scope::Leases => matches!(self.screen, Screen::Overview | Screen::Leases | Screen::Workers),
             Scope::Types => matches!(self.list(), List::Types | List::Causes | List::Jobs | List::Leases),
             Scope::Jobs => self.list() == List::Jobs,
@@ -332,9 +335,18 @@ impl App {
     /// A verdict's detail, with the start of its problem in front.
     pub(crate) fn dated_detail(&self, found: &Diagnosis, server_now: DateTime<Utc>) -> String {
         let Some(since) = found.since else { return found.detail.clone() };
-        let local = since.at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s));
-        let format = if server_now - since.at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
-        format!("{} · {}", since.describe(&local.format(format).to_string(), server_now), found.detail)
+        format!(
+            "{} · {}",
+            since.describe(&self.short_clock(since.at, server_now), server_now),
+            found.detail
+        )
+    }
+
+    /// `03:07`, or the date if that was long ago.
+    pub(crate) fn short_clock(&self, at: DateTime<Utc>, server_now: DateTime<Utc>) -> String {
+        let local = at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s));
+        let format = if server_now - at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
+        local.format(format).to_string()
     }
 
     fn diagnosis_of(&self, queue: &QueueState, now: Now) -> Diagnosis {

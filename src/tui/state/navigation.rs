@@ -20,8 +20,8 @@ pub(super) fn select_row(app: &mut App, list: List, row: usize, top: usize, now:
         app.table_mut(list).selection.hold();
         return open_selected(app, now);
     }
-    if list != app.list() {
-        app.focus = list;
+    if list != app.list() || app.screen == Screen::Overview {
+        focus_on(app, list);
     }
     let table = app.table_mut(list);
     table.selection.choose(row, top, table.order.len());
@@ -38,18 +38,32 @@ pub(super) fn sort_by(app: &mut App, list: List, column: usize) {
 }
 
 pub(super) fn next_list(app: &mut App) {
-    app.focus = match (app.list(), app.screen) {
-        (List::Types, _) => List::Causes,
-        (List::Causes, Screen::Overview) => List::Workers,
-        (List::Workers, Screen::Overview) => List::Tiles,
-        (List::Causes, _) | (_, Screen::Overview) => List::Types,
+    let next = match (app.list(), app.screen) {
+        (List::Types, Screen::Overview) => List::Workers,
+        (List::Workers, Screen::Overview) | (List::Types, _) => List::Causes,
+        (List::Causes, Screen::Overview) => List::Tiles,
+        (List::Tiles, _) => List::Problems,
+        (List::Causes | List::Problems, _) => List::Types,
         _ => return,
     };
+    focus_on(app, next);
+}
+
+/// While there are no problems, the types stand in for them.
+fn focus_on(app: &mut App, list: List) {
+    if list == List::Problems {
+        app.screen = Screen::Overview;
+    }
+    if app.screen == Screen::Overview {
+        app.has_left_problems = list != List::Problems;
+    }
+    app.focus = if list == List::Problems { List::Types } else { list };
 }
 
 /// Shows a screen. Unless the user has moved the cursor, it returns to the first row, which is the most urgent.
 pub(super) fn show_screen(app: &mut App, screen: Screen) {
     (app.screen, app.board.is_open) = (screen, false);
+    app.has_left_problems = false;
     if screen == Screen::Jobs {
         (app.focus, app.jobs) = (List::Types, None);
     }
@@ -67,8 +81,7 @@ pub(super) fn switch_screen(app: &mut App, by: usize) {
 }
 
 pub(super) fn page_height(app: &App) -> isize {
-    let above = app.verdict_rows(app.size).saturating_sub(1) + u16::from(app.has_trouble_elsewhere());
-    let taken = LIST_CHROME + if app.board.is_open { 1 } else { app.rows_below_list(app.size) + above };
+    let taken = LIST_CHROME + app.rows_below_list(app.size);
     isize::try_from(app.size.1.saturating_sub(taken).max(1)).unwrap_or(1)
 }
 
@@ -113,7 +126,8 @@ fn show_order(app: &mut App, list: List, now: Now) {
 
 pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
     match app.list() {
-        List::Queues => return open_row(app, now),
+        List::Queues => return open_row(app),
+        List::Problems => app.dialog = Some(Dialog::Details { top: 0 }),
         List::Types => return open_type(app, now),
         List::Causes => return open_cause(app, now),
         List::Jobs | List::Leases => return open_selected_job(app, false, now),
@@ -150,7 +164,7 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
 }
 
 /// Opens the dashboard of the selected row in the table of all queues, or folds or unfolds the healthy ones.
-fn open_row(app: &mut App, now: Now) -> Option<Intent> {
+fn open_row(app: &mut App) -> Option<Intent> {
     let row = app.selected_row()?;
     let place = Place { target: row.target.clone(), queue: row.queue.clone() };
     if row.kind == RowKind::Healthy {
@@ -165,7 +179,6 @@ fn open_row(app: &mut App, now: Now) -> Option<Intent> {
     show_queue(app, at.unwrap_or(app.current));
     show_screen(app, Screen::Overview);
     app.came_from_board = true;
-    super::verdict::measure(app, now);
     None
 }
 
@@ -211,6 +224,8 @@ pub(super) fn go_back(app: &mut App, now: Now) -> Option<Intent> {
         arrange_lists(app);
     } else if app.screen != Screen::Overview {
         app.screen = Screen::Overview;
+    } else if list != List::Problems && !app.problem_lines.is_empty() {
+        focus_on(app, List::Problems);
     } else if app.is_in_fleet() {
         return show_all_queues(app, now);
     } else {
@@ -246,6 +261,7 @@ pub(super) fn next_queue(app: &mut App, now: Now) {
 pub(super) fn show_queue(app: &mut App, at: usize) {
     app.current = at.min(app.world().queues.len().saturating_sub(1));
     app.awaited = None;
+    app.has_left_problems = false;
     app.only_holder = None;
     app.jobs = None;
     let all_queues = std::mem::take(app.table_mut(List::Queues));

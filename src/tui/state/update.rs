@@ -20,7 +20,7 @@ use super::navigation::{
 };
 use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
-use super::{AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, verdict};
+use super::{AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, problems};
 use crate::config::keys::{Action, Key};
 use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
@@ -41,14 +41,15 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     let changes_verdict = match &msg {
         Msg::Event(event) => match &**event {
             Event::Sample(sample) => app.queue().is_none_or(|queue| queue.name == sample.queue),
-            other => matches!(other, Event::Link(_)),
+            Event::Backlog(backlog) => app.queue().is_none_or(|queue| queue.name == backlog.queue),
+            other => matches!(other, Event::Link(_) | Event::LastHour(_)),
         },
         Msg::Tick => app.is_stale(now) || app.sample().is_none(),
-        other => matches!(other, Msg::Resize(..)),
+        _ => true,
     };
     let mut intents = handle(app, msg, now);
     if changes_verdict {
-        verdict::measure(app, now);
+        problems::refresh(app, now);
     }
     if changes_board {
         board::refresh(app, now);
@@ -204,6 +205,7 @@ impl App {
     pub(super) fn replace_data(&mut self, other: App) {
         let shown = self.queue().map(|queue| queue.name.clone());
         self.world = other.world;
+        self.problem_lines = other.problem_lines;
         self.checklist = other.checklist;
         self.notice = other.notice;
         self.frozen = None;
@@ -341,6 +343,11 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
     if let Intent::Table(TableIntent::Watch { relation }) = &intent {
         app.chosen_table = Some(relation.clone());
     }
+    if let Intent::Run(preview) = &intent
+        && let Operation::Jobs { queue, action, .. } = &preview.operation
+    {
+        app.world.log.under_way = Some(format!("{queue}: {} {}", action.word(), preview.target));
+    }
     if let Intent::StartWorker { queues } = &intent {
         app.world.worker_queues.clone_from(queues);
         app.world.worker = Embedded::Starting;
@@ -349,6 +356,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
 }
 
 fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
+    problems::yield_focus(app, action, now);
     match action {
         Action::Quit => return quit(app),
         Action::Show(screen) => {
@@ -377,6 +385,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::NextList => next_list(app),
         Action::Open => return open_selected(app, now),
         Action::Payload => return open_selected_job(app, true, now),
+        Action::Job(action) if app.list() == List::Problems => return problems::act(app, action, now),
         Action::Job(action) => return start_operation::on_selected(app, action, now),
         Action::ReleaseExpired => return start_operation::on_all(app, JobAction::Release, now),
         Action::RetryAll => return start_operation::on_all(app, JobAction::Retry, now),

@@ -135,7 +135,7 @@ impl Dialog {
             Self::Worker(_) => close_on_any_leave(key),
             Self::Details { .. } => match keys.lookup(key, |scope| scope != Scope::Replay) {
                 Some(Action::Details) => Outcome::Close,
-                Some(Action::Show(_)) => Outcome::CloseAndHandle,
+                Some(Action::Show(_) | Action::Causes) => Outcome::CloseAndHandle,
                 Some(action) if action.is_about_a_row() || action == Action::Copy => {
                     Outcome::CloseAndHandle
                 }

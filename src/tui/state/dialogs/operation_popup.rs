@@ -46,6 +46,7 @@ impl Popup {
                 JobAction::RunNow => format!("Run job {id} now"),
             },
             Operation::Jobs { action, which: Which::All(only), .. } => match action {
+                JobAction::Release if only.ids.is_some() => "Release stuck jobs",
                 JobAction::Release if only.live => "Release all leases of a worker",
                 JobAction::Release => "Release expired leases",
                 JobAction::Retry => "Retry failed jobs",

@@ -2,6 +2,7 @@
 
 use super::dialog::Dialog;
 use super::operation_popup::Popup;
+use crate::diagnosis::Step;
 use crate::model::{
     Ending, Intent, JobAction, JobMatch, JobRow, JobState, Now, Operation, Which, session_name,
 };
@@ -15,6 +16,9 @@ pub fn fits_selected(app: &App, action: JobAction) -> bool {
     match app.list() {
         List::Jobs => app.selected_job().is_some_and(|j| action.applies_to(j.state)),
         List::Causes => action == JobAction::Retry,
+        List::Problems => app
+            .problem_for(action)
+            .is_some_and(|row| matches!(row.summary.step, Step::Release | Step::Retry)),
         List::Types => {
             let failed = app.selected_type().and_then(|line| line.jobs[3]);
             action == JobAction::Retry && failed.is_some_and(|jobs| jobs > 0)
@@ -54,6 +58,16 @@ pub(in crate::tui::state) fn on_job(
         return None;
     }
     open(app, Operation::Jobs { queue, action, which: Which::Job(id) })
+}
+
+pub(in crate::tui::state) fn on_matching(
+    app: &mut App,
+    action: JobAction,
+    only: JobMatch,
+    now: Now,
+) -> Option<Intent> {
+    let queue = writable_queue(app, action.word(), now)?;
+    open(app, Operation::Jobs { queue, action, which: Which::All(only) })
 }
 
 /// Asks the user to confirm `action` on the selection: a job, a worker's leases, or the failed jobs of a type or cause.

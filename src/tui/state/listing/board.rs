@@ -95,10 +95,6 @@ impl App {
         Some(Elsewhere { row, more: here.len() + self.board.elsewhere.len() - 1 })
     }
 
-    pub(in crate::tui::state) fn has_trouble_elsewhere(&self) -> bool {
-        !self.board.elsewhere.is_empty() || self.other_queues_in_trouble().next().is_some()
-    }
-
     fn other_queues_in_trouble(&self) -> impl Iterator<Item = (Level, &QueueState)> {
         let others = self.world().queues.iter().enumerate().filter(|(at, _)| *at != self.current);
         others.filter(|_| self.world().link_refusal().is_none()).filter_map(|(_, queue)| {

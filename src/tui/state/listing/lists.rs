@@ -28,13 +28,14 @@ pub enum List {
     Events,
     Queues,
     Tiles,
+    Problems,
 }
 
 /// Width of the lease expiry column: the bar plus the time left.
 pub const EXPIRY: usize = 16;
 
 impl List {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Types,
         Self::Causes,
         Self::Jobs,
@@ -44,6 +45,7 @@ impl List {
         Self::Events,
         Self::Queues,
         Self::Tiles,
+        Self::Problems,
     ];
 }
 
@@ -98,6 +100,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
         }
         List::Tiles => tiles::arrange(&mut app.lists[at]),
         List::Events => app.lists[at].arrange(world.log.newest(), all),
+        List::Problems => app.lists[at].arrange(app.problem_lines.iter(), all),
         List::Queues => app.lists[at].arrange(app.board.lines.iter(), all),
     }
 }
@@ -247,6 +250,7 @@ impl App {
     pub fn list(&self) -> List {
         match self.screen {
             _ if self.board.is_open => List::Queues,
+            Screen::Overview if !self.has_left_problems && !self.problem_lines.is_empty() => List::Problems,
             Screen::Overview => self.focus,
             Screen::Jobs if self.jobs.is_some() => List::Jobs,
             Screen::Jobs if self.focus == List::Causes => List::Causes,

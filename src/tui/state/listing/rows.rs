@@ -6,6 +6,7 @@ use super::lists::{EXPIRY, TypeLine, WorkerLine};
 use super::selection::RowKey;
 use super::sessions::{Held, SessionLine};
 use super::table::{Column, QUEUE, Row, TREND, Value, fixed, growing};
+use crate::diagnosis::Problem;
 use crate::model::{Cause, JobRow, JobState, Lease};
 use crate::tui::state::log::events;
 
@@ -194,5 +195,22 @@ impl Row for events::Line {
 
     fn cells(&self) -> Vec<&str> {
         vec![&self.text]
+    }
+}
+
+impl Row for Problem {
+    const COLUMNS: &'static [Column<Self>] = &[];
+
+    fn key(&self) -> RowKey {
+        // One type may have left failed jobs with several causes.
+        let cause = self.until.and(self.summary.failed.as_ref()).and_then(|only| only.cause.clone());
+        RowKey {
+            id: self.finding.name.to_owned(),
+            token: cause.unwrap_or_else(|| self.summary.subject.clone()),
+        }
+    }
+
+    fn cells(&self) -> Vec<&str> {
+        Vec::new()
     }
 }

@@ -44,6 +44,8 @@ pub struct Line {
     pub job: Option<(String, String)>,
     /// Whether it's an action that wasn't done in this dashboard.
     pub(in crate::tui::state) is_by_other: bool,
+    /// Whether it's the result of an operation. One that stopped halfway has changed jobs, too.
+    pub(in crate::tui::state) is_operation: bool,
     fold: Option<Fold>,
 }
 
@@ -60,6 +62,8 @@ pub struct Log {
     next: u64,
     /// When an action of this dashboard last made progress (monotonic).
     pub(super) last_acted: Option<Duration>,
+    /// The operation on jobs that was confirmed and has no result yet.
+    pub(in crate::tui::state) under_way: Option<String>,
 }
 
 impl Log {
@@ -153,7 +157,20 @@ impl Log {
         let (alert, job, fold) = (None, None, None);
         self.lines.insert(
             place,
-            Line { seq, wall, at, tone, text, times: 1, alert, queue: None, job, is_by_other: false, fold },
+            Line {
+                seq,
+                wall,
+                at,
+                tone,
+                text,
+                times: 1,
+                alert,
+                queue: None,
+                job,
+                is_by_other: false,
+                is_operation: false,
+                fold,
+            },
         );
         &mut self.lines[place]
     }
@@ -231,7 +248,11 @@ impl Log {
             ActionEvent::Refused { what, why } => (Tone::Bad, refusal_text(what, why)),
             ActionEvent::Other(event) => (Tone::Info, format!("recorded by another version: {event}")),
         };
+        if matches!(event, ActionEvent::Ended(_) | ActionEvent::Refused { .. }) {
+            self.under_way = None;
+        }
         let line = self.add_at(self.lines.len(), now, tone, text);
+        line.is_operation = matches!(event, ActionEvent::Ended(_));
         if let ActionEvent::Ended(ended) = event
             && !ended.queue.is_empty()
         {

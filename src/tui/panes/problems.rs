@@ -1,0 +1,82 @@
+//! A problem in full: its damage, its error or its stuck jobs, its consequences, and what can be done.
+
+use std::collections::HashSet;
+
+use super::page::Page;
+use crate::config::keys::Action;
+use crate::diagnosis::{Problem, Step, StuckJobs};
+use crate::model::{Holder, JobAction};
+use crate::text::{age, counted};
+use crate::tui::Role;
+use crate::tui::hints::{is_allowed, would_help};
+use crate::tui::widgets::rows::key_hints;
+
+const MOST_JOBS: usize = 50;
+
+pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
+    let app = page.ui.app;
+    let summary = &row.summary;
+    let now = app.server_now(page.ui.now);
+    let since = row.since.map(|since| {
+        format!("{}{}", app.short_clock(since.at, now), if since.or_earlier { " or earlier" } else { "" })
+    });
+    page.fields([
+        ("began", since.unwrap_or_default()),
+        ("ended", row.until.map(|until| app.short_clock(until, now)).unwrap_or_default()),
+    ]);
+    if summary.stuck.is_none() {
+        page.text(&summary.damage, Role::Title);
+    }
+    page.text(&summary.evidence, Role::Text);
+    page.gap();
+    offer(page, row.finding.key(), None);
+    if summary.step == Step::Retry {
+        offer(page, Action::Job(JobAction::Retry), Some("retry these jobs, a few first"));
+    }
+    if let Some(stuck) = &summary.stuck {
+        stuck_jobs(page, stuck);
+    }
+    if let Some(error) = &summary.error {
+        let cause = summary.failed.as_ref().and_then(|only| only.cause.as_ref());
+        let whole =
+            app.causes().into_iter().find(|it| Some(&it.cause) == cause).and_then(|it| it.example.as_ref());
+        page.heading("Error");
+        page.text(whole.unwrap_or(error), Role::Warn);
+    }
+    for effect in &row.consequences {
+        page.heading(&format!("As a result, {}", effect.summary.title));
+        page.text(&effect.summary.evidence, Role::Text);
+    }
+    summary.title.clone()
+}
+
+fn offer(page: &mut Page<'_>, action: Action, words: Option<&str>) {
+    let ui = page.ui;
+    if let Some(binding) = ui.app.keys().binding(action)
+        && is_allowed(ui, binding)
+        && would_help(ui, action)
+    {
+        page.rows.push(key_hints(ui, &[(&ui.app.keys().key_text(action), words.unwrap_or(binding.help))]));
+    }
+}
+
+fn stuck_jobs(page: &mut Page<'_>, stuck: &StuckJobs) {
+    let ui = page.ui;
+    let Some(sample) = ui.app.sample() else { return };
+    let condition = if stuck.are_abandoned { "" } else { ", if the worker has ended" };
+    let words = format!("release {}{condition}", counted(stuck.ids.len() as u64, "job"));
+    offer(page, Action::Job(JobAction::Release), Some(&words));
+    let ids: HashSet<&String> = stuck.ids.iter().take(MOST_JOBS).collect();
+    page.heading("Stuck jobs");
+    for lease in
+        sample.leases.value().into_iter().flatten().filter(|lease| ids.contains(&lease.id)).take(ids.len())
+    {
+        let held =
+            lease.known_run_s(sample.taken_at).map(|s| format!("held {}", age(s))).unwrap_or_default();
+        let worker = if Holder::is_name(&lease.holder) { lease.holder.as_str() } else { "" };
+        page.text(&format!("{}  {}  {held}  {worker}", lease.id, lease.job_type), Role::Text);
+    }
+    if stuck.ids.len() > MOST_JOBS {
+        page.text(&format!("and {} more", stuck.ids.len() - MOST_JOBS), Role::Dim);
+    }
+}

@@ -1,0 +1,104 @@
+//! The one key of a problem's row, and the hints below the rows.
+
+use crate::config::keys::{Action, Scope};
+use crate::diagnosis::{Problem, Stage, Step};
+use crate::model::{JobAction, Screen};
+use crate::tui::hints::{is_allowed, is_here, would_help};
+use crate::tui::paint::Piece;
+use crate::tui::state::aim_of;
+use crate::tui::state::lists::List;
+use crate::tui::state::table::Row;
+use crate::tui::{Role, Ui};
+
+#[derive(Clone, Copy)]
+pub(super) struct Offer {
+    pub action: Action,
+    word: &'static str,
+    /// Whether the key works only after its row has been selected.
+    pub needs_cursor: bool,
+}
+
+impl Offer {
+    pub(super) fn new(action: Action, word: &'static str) -> Self {
+        Self { action, word, needs_cursor: false }
+    }
+
+    /// An action without a key appears as its command in the palette.
+    pub(super) fn pieces(self, ui: Ui<'_>) -> Vec<Piece> {
+        let key = ui.app.keys().binding(self.action).and_then(|binding| binding.keys.first());
+        let key = key.map_or_else(|| format!(":{}", self.action.name()), ToString::to_string);
+        let role = if self.needs_cursor { Role::Dim } else { Role::Key };
+        vec![ui.piece(key, role), ui.piece(format!(" {}", self.word), Role::Dim)]
+    }
+}
+
+fn works_here(ui: Ui<'_>, action: Action) -> bool {
+    would_help(ui, action) && ui.app.keys().binding(action).is_some_and(|binding| is_here(ui, binding))
+}
+
+/// The safe next step, from where the cursor is.
+pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Offer> {
+    if row.stage == Stage::Recovering {
+        return None;
+    }
+    if ui.app.list() != List::Problems {
+        return toward_culprit(ui, row);
+    }
+    let look = Offer { needs_cursor: !is_selected, ..Offer::new(Action::Open, "look") };
+    let action = match row.summary.step {
+        Step::Show => return toward_culprit(ui, row),
+        Step::Look => return Some(look),
+        Step::Release => JobAction::Release,
+        Step::Retry => JobAction::Retry,
+    };
+    if !works_here(ui, Action::Job(action)) {
+        return Some(look);
+    }
+    let needs_cursor = ui.app.problem_for(action).is_none_or(|target| target.key() != row.key());
+    Some(Offer { needs_cursor, ..Offer::new(Action::Job(action), action.word()) })
+}
+
+/// The key that selects the culprit. Once the cursor is there, the key that the runbook has for it.
+fn toward_culprit(ui: Ui<'_>, row: &Problem) -> Option<Offer> {
+    let app = ui.app;
+    let show = row.finding.key();
+    let action = match aim_of(app, &row.summary.culprits, show) {
+        Some(aim) if app.list() == aim.list && app.table(aim.list).selection.is_on(&aim.key) => {
+            let retry = (row.summary.step == Step::Retry).then_some(Action::Job(JobAction::Retry));
+            row.finding
+                .actions()
+                .chain(retry)
+                .find(|action| action.is_about_a_row() && works_here(ui, *action))?
+        }
+        None if show.screen() == Some(app.screen()) => return None,
+        _ => show,
+    };
+    let word = if action == Action::Causes { "why" } else { app.keys().binding(action)?.short };
+    Some(Offer::new(action, word))
+}
+
+/// The key that resumes the selected type if it's paused, or that leads to it.
+pub(super) fn resume(ui: Ui<'_>) -> Option<Offer> {
+    let app = ui.app;
+    if app.selected_pause()?.is_read_only || !is_allowed(ui, app.keys().binding(Action::Pause)?) {
+        return None;
+    }
+    // From a problem, the key would pause its culprit.
+    if app.offers(Scope::Types) && app.list() != List::Problems {
+        return Some(Offer::new(Action::Pause, "resume"));
+    }
+    Some(Offer::new(Action::Show(Screen::Jobs), "paused jobs"))
+}
+
+/// The key for a guessed table, or for another table that looks like a queue.
+pub(super) fn table(ui: Ui<'_>) -> Option<Offer> {
+    let app = ui.app;
+    if app.playing().is_some() {
+        return None;
+    }
+    if app.facts().is_some_and(|facts| facts.is_guessed) {
+        return Some(Offer::new(Action::Table, "how pgwake reads this table"));
+    }
+    let has_other = app.live().offers.iter().any(|offer| offer.doubt.is_none());
+    has_other.then(|| Offer::new(Action::Table, "another table looks like a queue"))
+}

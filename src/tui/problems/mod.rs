@@ -1,0 +1,184 @@
+//! The three lines below the tabs: the problems, or else why the queue is healthy and what's left to do.
+
+mod entry;
+mod keys;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Modifier;
+
+use super::paint::{self, level_symbol, pieces_width, shorten_middle};
+use super::state::Msg;
+use super::state::lists::List;
+use super::state::table::Row;
+use super::{Role, Ui};
+use crate::config::keys::Action;
+use crate::diagnosis::headline::describe_pauses;
+use crate::diagnosis::queue_row::QueueRow;
+use crate::diagnosis::{Level, Stage};
+use crate::text::count;
+use entry::{Entry, INDENT};
+use keys::Offer;
+
+pub(super) const LINES: u16 = 3;
+
+/// Returns the number of lines that aren't empty.
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
+    let mut shown = entries(ui, area.width);
+    let elsewhere = ui.app.trouble_elsewhere(ui.now);
+    let mut offers: Vec<Offer> = keys::table(ui).into_iter().chain(keys::resume(ui)).collect();
+    let needs_last_line =
+        shown.len() > usize::from(LINES) || elsewhere.is_some() || shown.len() == 1 && !offers.is_empty();
+    let lines = usize::from(LINES) - usize::from(needs_last_line);
+    let hidden = hide_overflow(&mut shown, lines);
+    let y = draw_entries(ui, buf, area, &shown, lines);
+    if y == area.bottom() {
+        return LINES;
+    }
+    let mut line = Rect { y, height: 1, ..area };
+    if !hidden.is_empty() {
+        line = draw_more(ui, buf, line, &hidden, elsewhere.is_none());
+    }
+    if let Some(other) = elsewhere {
+        line = draw_other_queue(ui, buf, line, &other.row, other.more);
+    }
+    if hidden.is_empty() && shown.iter().any(|entry| entry.place.is_some() && entry.level.is_some()) {
+        offers.push(Offer::new(Action::Alerts, "what to do"));
+    }
+    for offer in offers {
+        line = draw_offer(ui, buf, from(line, line.x + INDENT), offer);
+    }
+    y - area.y + u16::from(line.x > area.x)
+}
+
+fn entries(ui: Ui<'_>, columns: u16) -> Vec<Entry> {
+    let app = ui.app;
+    let rows = app.problem_rows(ui.now);
+    let mut entries = Vec::new();
+    if rows.first().is_none_or(|worst| worst.stage == Stage::Over) {
+        entries.push(Entry::of_verdict(app.diagnosis(ui.now)));
+    }
+    for (place, row) in rows.iter().enumerate() {
+        let is_selected =
+            app.list() == List::Problems && app.table(List::Problems).selection.is_on(&row.key());
+        let mut entry = Entry::of_problem(ui, row, place, is_selected, columns);
+        if entries.is_empty()
+            && let Some(paused) = app.finding_facts(ui.now).and_then(describe_pauses)
+        {
+            entry.add(paused);
+        }
+        entries.push(entry);
+    }
+    entries
+}
+
+/// Takes out the entries that don't fit, beginning with the one below the cursor. The first and the selected one stay.
+fn hide_overflow(entries: &mut Vec<Entry>, lines: usize) -> Vec<Entry> {
+    if entries.len() <= lines {
+        return Vec::new();
+    }
+    let selected = entries.iter().position(|entry| entry.is_selected).unwrap_or(0);
+    entries[1..].rotate_left((selected + 1).saturating_sub(lines));
+    entries.split_off(lines)
+}
+
+/// Spare lines go to the worst problem first, so that no row moves with the cursor. Returns the first free line.
+fn draw_entries(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entries: &[Entry], lines: usize) -> u16 {
+    let mut spare = lines - entries.len();
+    let mut y = area.y;
+    for entry in entries {
+        let text = entry.lines(ui, area.width, 1 + spare);
+        let own = Rect { y, height: text.len() as u16, ..area };
+        draw_entry(ui, buf, own, entry, &text);
+        spare -= text.len() - 1;
+        y = own.bottom();
+    }
+    y
+}
+
+fn draw_entry(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entry: &Entry, text: &[String]) {
+    let mut style = ui.style(entry.level.map_or(Role::Text, Role::for_level));
+    if entry.level >= Some(Level::Warn) {
+        style = style.add_modifier(Modifier::REVERSED);
+    }
+    let cursor = if entry.is_selected { "▶" } else { " " };
+    let title = format!("{cursor}{} {} ", entry.level.map_or("·", level_symbol), entry.title);
+    let mut x = paint::draw_text(buf, area.x, area.y, area.width, &title, style) + 1;
+    let mut cells = entry.room_beside(ui, area.width) as u16;
+    let role = if entry.level.is_some() { Role::Text } else { Role::Dim };
+    for (y, line) in (area.y..).zip(text) {
+        paint::draw_text(buf, x, y, cells, line, ui.style(role));
+        x = area.x + INDENT;
+        cells = area.width - INDENT;
+    }
+    if let Some(offer) = entry.offer {
+        let x = area.right().saturating_sub(pieces_width(&offer.pieces(ui)) as u16);
+        draw_offer(ui, buf, from(Rect { height: 1, ..area }, x), offer);
+    }
+    select_on_click(ui, area, entry);
+}
+
+fn select_on_click(ui: Ui<'_>, area: Rect, entry: &Entry) {
+    if let Some(row) = entry.place {
+        ui.zones.borrow_mut().add(area, Msg::Row { list: List::Problems, row, top: 0 });
+    }
+}
+
+/// The part of `line` from column `x` on.
+fn from(line: Rect, x: u16) -> Rect {
+    let x = x.min(line.right());
+    Rect { x, width: line.right() - x, ..line }
+}
+
+/// Draws a key if it fits, and returns the rest of the line.
+fn draw_offer(ui: Ui<'_>, buf: &mut Buffer, line: Rect, offer: Offer) -> Rect {
+    let pieces = offer.pieces(ui);
+    let width = pieces_width(&pieces) as u16;
+    if width > line.width {
+        return line;
+    }
+    if !offer.needs_cursor
+        && let Some(key) = ui.app.keys().binding(offer.action).and_then(|binding| binding.keys.first())
+    {
+        ui.zones.borrow_mut().add(Rect { width, ..line }, Msg::Key(*key));
+    }
+    from(line, paint::draw_line(buf, line.x, line.y, width, &pieces))
+}
+
+/// Draws `text` and then the key, for which it leaves room. Returns the rest of the line.
+fn draw_with_offer(ui: Ui<'_>, buf: &mut Buffer, line: Rect, text: &str, role: Role, offer: Offer) -> Rect {
+    let room = line.width.saturating_sub(pieces_width(&offer.pieces(ui)) as u16 + 2);
+    let end = paint::draw_text(buf, line.x, line.y, room, text, ui.style(role));
+    draw_offer(ui, buf, from(line, end + 2), offer)
+}
+
+fn draw_more(ui: Ui<'_>, buf: &mut Buffer, line: Rect, hidden: &[Entry], has_whole_line: bool) -> Rect {
+    let role = hidden.iter().filter_map(|entry| entry.level).max().map_or(Role::Dim, Role::for_level);
+    let more = format!("   +{} more", hidden.len());
+    select_on_click(ui, Rect { width: more.len() as u16, ..line }, &hidden[0]);
+    if !has_whole_line {
+        return from(line, paint::draw_text(buf, line.x, line.y, line.width, &more, ui.style(role)) + 1);
+    }
+    let titles: Vec<&str> = hidden.iter().map(|entry| entry.title.as_str()).collect();
+    let offer = if ui.app.list() == List::Problems {
+        Offer::new(Action::Down, "next")
+    } else {
+        Offer::new(Action::Show(crate::model::Screen::Overview), "problems")
+    };
+    draw_with_offer(ui, buf, line, &format!("{more}: {}", titles.join(", ")), role, offer)
+}
+
+/// Names the worst problem of the other queues.
+fn draw_other_queue(ui: Ui<'_>, buf: &mut Buffer, line: Rect, row: &QueueRow, more: usize) -> Rect {
+    let more = if more > 0 { format!(", and {} more", count(more as u64)) } else { String::new() };
+    let name = shorten_middle(&row.name, usize::from(line.width / 3));
+    let text = format!(" {} {name}: {}{more}", level_symbol(row.level()), row.verdict.headline);
+    draw_with_offer(
+        ui,
+        buf,
+        line,
+        &text,
+        Role::for_level(row.level()),
+        Offer::new(Action::Queues, "all queues"),
+    )
+}

@@ -1,0 +1,202 @@
+//! Problems are rows, each with its damage and a key that acts from there.
+
+use chrono::TimeDelta;
+use pgwake::config::keys::Key;
+use pgwake::model::*;
+use pgwake::tui::state::App;
+use pgwake::tui::state::lists::List;
+
+use crate::fixtures::*;
+use crate::view::{assert_shows, keys, rows, text};
+
+const SMALL: (u16, u16) = (80, 24);
+const ERROR: &str = "TypeError: no currency";
+
+fn observe(app: &mut App, second: u64, change: impl FnOnce(&mut Sample)) {
+    let mut s = quiet(second);
+    s.workers = Reading::exact(vec![worker_row("alive", second, 1)], s.taken_at);
+    s.activity.pace = Some(Default::default());
+    change(&mut s);
+    send(app, second as f64, Event::Sample(Box::new(s)));
+}
+
+/// The last of these jobs failed `ago` seconds before the end. Another type has an everyday error.
+fn count_failed(app: &mut App, jobs: u64, ago: i64) {
+    let mut backlog = no_backlog(END);
+    let last = backlog.taken_at - TimeDelta::seconds(ago);
+    let cause = |cause: &str, job_type: &str, jobs| Cause {
+        cause: cause.into(),
+        job_type: job_type.into(),
+        jobs,
+        types: 1,
+        first: Some(last - TimeDelta::minutes(10)),
+        last: Some(last),
+        ..Cause::default()
+    };
+    let causes = vec![cause(ERROR, "charge_card", jobs), cause("mailbox full", "mail", 4)];
+    backlog.causes = Reading::exact(Causes { causes, ..Causes::default() }, backlog.taken_at);
+    backlog.failed = looked(END, false, &[("charge_card", jobs, None), ("mail", 4, None)]);
+    send(app, END as f64, Event::Backlog(Box::new(backlog)));
+}
+
+fn end_with(s: &mut Sample, types: &[&str], outcomes: &Outcomes) {
+    let of = |name: &&str| TypeOutcomes {
+        job_type: (*name).into(),
+        outcomes: outcomes.clone(),
+        ..Default::default()
+    };
+    let attempts =
+        Attempts { has_successes: true, types: types.iter().map(of).collect(), ..Attempts::default() };
+    s.activity.attempts = Reading::exact(attempts, s.taken_at);
+}
+
+fn fail(s: &mut Sample, types: &[&str]) {
+    let error = Some(ERROR.to_owned());
+    end_with(
+        s,
+        types,
+        &Outcomes { streak: 90, streak_s: Some(100.0), retrying: 82, error, ..Outcomes::default() },
+    );
+}
+
+fn succeed(s: &mut Sample) {
+    end_with(
+        s,
+        &["charge_card"],
+        &Outcomes { last_success_s: Some(1.0), last_failure_s: Some(9.0), ..Outcomes::default() },
+    );
+}
+
+/// A bad deploy, and a worker with three old jobs and a new one.
+fn incident(holder: &str, is_dead: bool) -> App {
+    let mut app = connected(setup());
+    count_failed(&mut app, 510, 0);
+    observe(&mut app, END, |s| {
+        fail(s, &["charge_card"]);
+        if is_dead {
+            s.workers =
+                Reading::exact(vec![worker_row("alive", END, 1), worker_row(holder, END, 200)], s.taken_at);
+        }
+        let leases =
+            [(1, 4000), (2, 4000), (3, 4000), (4, 210)].map(|(id, held)| lease(END, id, holder, held, 900));
+        hold(s, leases.to_vec(), &[]);
+    });
+    app
+}
+
+fn matched(intents: &[Intent], expected: JobAction) -> JobMatch {
+    let Operation::Jobs { which: Which::All(only), action, .. } = asked(intents) else {
+        panic!("{intents:?}")
+    };
+    assert_eq!(action, expected);
+    only
+}
+
+#[track_caller]
+fn assert_line(app: &App, line: usize, parts: &[&str]) {
+    let shown = rows(app, SMALL);
+    assert!(parts.iter().all(|part| shown[line - 1].contains(part)), "{parts:?}\n{}", shown.join("\n"));
+}
+
+fn report(app: &mut App) -> String {
+    let Some(Intent::Report(text)) = keys(app, "H").pop() else { panic!("no report") };
+    press(app, Key::Esc);
+    text
+}
+
+#[test]
+fn a_bad_deploy_and_a_dead_worker_both_show_and_one_key_releases() {
+    let mut app = incident("pool-28291", true);
+    assert_line(
+        &app,
+        3,
+        &["▶▲ charge_card jobs fail  since ", "510 failed for good, 82 retrying", "f why"],
+    );
+    assert_line(&app, 4, &[ERROR]);
+    assert_line(&app, 5, &["a dead worker holds jobs  since ", "4 jobs of pool-28291", "r release"]);
+    assert_eq!(matched(&keys(&mut app, "r"), JobAction::Release).workers.unwrap(), ["pool-28291"]);
+}
+
+#[test]
+fn long_jobs_get_a_look_and_only_they_are_released() {
+    for (holder, has_name) in [("pool-28291", true), ("a worker", false), ("", false)] {
+        let mut app = incident(holder, false);
+        assert_line(&app, 5, &["3 jobs take far too long", "Enter look"]);
+        assert_eq!(keys(&mut app, "r"), []);
+        keys(&mut app, "j\n");
+        assert_shows(&app, SMALL, &["Stuck jobs", "r release 3 jobs"]);
+        assert!(!text(&app, SMALL).contains("by ,"));
+        let only = matched(&keys(&mut app, "r"), JobAction::Release);
+        assert_eq!(only.ids.unwrap(), ["1", "2", "3"]);
+        assert_eq!(only.workers.is_some(), has_name);
+    }
+}
+
+#[test]
+fn the_cursor_reaches_hidden_problems_and_stays_on_its_own() {
+    let mut app = connected(setup());
+    observe(&mut app, END - 1, |s| fail(s, &["b", "c", "d", "e"]));
+    assert_line(&app, 5, &["+2 more: d jobs fail, e jobs fail"]);
+    keys(&mut app, "jj");
+    observe(&mut app, END, |s| fail(s, &["a", "b", "c", "d", "e"]));
+    assert_line(&app, 3, &[" ▲ a jobs fail"]);
+    assert_line(&app, 4, &["▶▲ d jobs fail"]);
+    assert_line(&app, 5, &["+3 more"]);
+}
+
+#[test]
+fn a_new_problem_leaves_the_cursor_in_the_list_where_somebody_works() {
+    let mut app = connected(setup());
+    count_failed(&mut app, 5, 0);
+    keys(&mut app, "j");
+    observe(&mut app, END, |s| fail(s, &["charge_card"]));
+    assert_eq!(app.list(), List::Types);
+    press(&mut app, Key::Esc);
+    assert_eq!(app.list(), List::Problems);
+}
+
+#[test]
+fn failed_jobs_stay_as_a_quiet_row_and_a_retry_leads_only_after_a_success() {
+    let mut app = incident("alive", false);
+    observe(&mut app, END, |s| end_with(s, &[], &Outcomes::default()));
+    assert_shows(&app, SMALL, &["· charge_card failed", "510 jobs are still failed", "f why\n"]);
+    observe(&mut app, END, succeed);
+    assert_line(&app, 3, &["✔ healthy"]);
+    assert_shows(&app, SMALL, &["a retry\n"]);
+    let only = matched(&keys(&mut app, "a"), JobAction::Retry);
+    assert!(only.careful && only.cause.as_deref() == Some(ERROR), "{only:?}");
+    count_failed(&mut app, 0, 0);
+    assert!(!text(&app, SMALL).contains("still failed"));
+}
+
+#[test]
+fn failures_that_ended_before_pgwake_started_are_left_to_do_unless_they_are_few() {
+    for (jobs, is_shown) in [(510, true), (12, false)] {
+        let mut app = connected(setup());
+        count_failed(&mut app, jobs, 600);
+        observe(&mut app, END, succeed);
+        assert_eq!(report(&mut app).contains("Left to do: `charge_card failed`"), is_shown);
+    }
+}
+
+#[test]
+fn the_report_keeps_solved_problems_and_a_retry_that_stopped() {
+    let mut app = incident("pool-28291", true);
+    observe(&mut app, END, succeed);
+    count_failed(&mut app, 0, 0);
+    let ended = Ended {
+        queue: "jobs".into(),
+        target: String::new(),
+        ok: false,
+        text: "509 of 510 jobs retried".into(),
+    };
+    send(&mut app, END as f64, Event::Action(ActionEvent::Ended(ended)));
+    let text = report(&mut app);
+    let (problems, done) = text.split_once("What was done").unwrap();
+    for part in
+        ["Over: `charge_card jobs fail`, from ", "510 failed for good", ERROR, "Worker: `pool-28291`"]
+    {
+        assert!(problems.contains(part), "{part}: {text}");
+    }
+    assert!(done.contains("509 of 510 jobs retried") && !text.contains("mailbox full"), "{text}");
+}
