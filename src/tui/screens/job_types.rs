@@ -11,7 +11,7 @@ use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::{Column, Row};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
+use crate::tui::widgets::reading::{empty_list, format_cap, row_role, whole_seconds, with_quality};
 use crate::tui::{Role, Ui};
 
 const BARS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
@@ -121,7 +121,7 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
                 pieces.push(ui.piece(format!(" · {} ready {}", count(then), ago(seconds)), role));
                 pieces.push(ui.piece(format!(", {} now", count(now)), role));
             }
-            _ => pieces.push(ui.piece(format!(" · counted {}", ago(seconds)), role)),
+            _ => pieces.push(ui.piece(ages_text(ui, seconds), role)),
         }
     }
     if !is_brief && let Some(done) = b.done.value().filter(|done| done.seen > 0) {
@@ -140,6 +140,15 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     problems.extend(table_problems(b));
     pieces.extend(problems.into_iter().map(|text| ui.piece(format!(" · {text}"), Role::Warn)));
     pieces
+}
+
+/// Dates the counts and the rates of the types, which are read less often than the totals.
+fn ages_text(ui: Ui<'_>, counted_s: f64) -> String {
+    let Some(at) = ui.app.sample().and_then(|sample| sample.activity.attempts.at()) else {
+        return format!(" · counted {}", ago(counted_s));
+    };
+    let rates_s = (ui.app.server_now(ui.now) - at).as_seconds_f64();
+    format!(" · counts {}, rates {:>3} old", whole_seconds(counted_s), whole_seconds(rates_s))
 }
 
 /// The ready jobs of all types that aren't paused, and the newer count of the sample, if the two differ.

@@ -9,8 +9,8 @@ use crate::model::{Attempts, Sample, TypeOutcomes};
 const SLOT_S: i64 = 5;
 /// Five minutes.
 const SLOTS: i64 = 60;
-/// Attempts that were read longer ago than this give no rates.
-const FRESH: TimeDelta = TimeDelta::seconds(30);
+/// Attempts that were read longer ago than this give no rates. On a slow server they are read once a minute.
+const FRESH: TimeDelta = TimeDelta::seconds(75);
 
 /// Attempts per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
