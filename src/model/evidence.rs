@@ -89,7 +89,8 @@ impl LockedRows {
     /// The main locker, if at least half the rows are locked. Short transactions, such as claims, don't count.
     pub fn stuck_by(&self) -> Option<&RowLocker> {
         (self.seen > 0 && self.locked() * 2 >= self.seen).then_some(())?;
-        self.by.iter().find(|l| l.seconds.is_none_or(|s| s >= LASTS))
+        // A session that shows its state but no transaction has just begun or ended it.
+        self.by.iter().find(|l| l.seconds.map_or(l.state.is_none(), |s| s >= LASTS))
     }
 
     pub fn locked(&self) -> u64 {

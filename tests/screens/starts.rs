@@ -99,3 +99,13 @@ fn one_burst_is_not_falling_behind() {
     assert_eq!(after(|second| 6 * second), "falling-behind");
     assert_eq!(after(|second| if second < 10 { 2 } else { 100 - 2 * second }), "healthy");
 }
+
+#[test]
+fn a_lock_without_an_age_counts_only_if_its_session_is_hidden() {
+    for (state, name) in [(None, "rows-locked"), (Some("idle".to_owned()), "healthy")] {
+        let mut sample = waiting(END, 2, 3.0, 0);
+        let by = vec![RowLocker { pid: Some(7), state, rows: 1, ..RowLocker::default() }];
+        sample.evidence.locked_rows = Reading::exact(LockedRows { seen: 2, by }, sample.taken_at);
+        assert_eq!(verdict(&sample).name, name);
+    }
+}
