@@ -235,7 +235,7 @@ async fn a_long_job_is_compared_with_its_type_or_its_limit() {
 async fn a_cut_list_of_leases_does_not_show_that_none_is_stuck() {
     let held = "insert into rows (state, started, tries, worker) select 'doing', '1 s', 1, 'w1' from generate_series(1, 101);";
     let scene = Scene::new(&[ALIVE, held]).await;
-    scene.configure("[sampling]\nleases = 100");
+    std::fs::write(&scene.config, "[sampling]\nleases = 100\nprobe_timeout = '5s'").unwrap();
     scene.expect("healthy", "can't see all running jobs");
 }
 

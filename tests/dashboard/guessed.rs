@@ -132,7 +132,7 @@ async fn beside_known_queues_a_table_is_offered_and_opened_on_request() {
     screen.press("e");
     screen.wait("the offer", |text| text.contains("▶") && text.contains("watch it"));
     screen.press("\r");
-    screen.wait_for("/3");
+    screen.wait_for(" of 3");
 }
 
 /// No job is running or has failed, so no row shows the words for that.

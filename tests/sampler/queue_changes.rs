@@ -69,7 +69,7 @@ async fn the_dashboard_follows_a_queue_that_a_second_schema_renames() {
     screen.wait("the same table", |t| top(t).contains("river:public  queue 2 of 2"));
     screen.wait_for("river is now called river:public");
     sql(&client, "drop schema a cascade").await;
-    screen.wait("one queue again", |t| top(t).contains(" river ") && !top(t).contains("/2"));
+    screen.wait("one queue again", |t| top(t).contains(" river ") && !top(t).contains(" of 2"));
     screen.wait_for("river:a: the table is gone");
     screen.press("q");
     assert_eq!(screen.end().0, 0);

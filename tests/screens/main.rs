@@ -23,6 +23,7 @@ mod queues;
 mod series;
 mod sizes;
 mod starts;
+mod stillness;
 mod tiles;
 mod tracker;
 mod update;
