@@ -66,7 +66,8 @@ impl Problem {
     }
 
     fn explains(&self, other: &Self) -> bool {
-        if self.stage == Stage::Recovering {
+        // "Recovering" needs no row below any other.
+        if self.stage == Stage::Recovering || other.stage == Stage::Recovering {
             return other.stage == Stage::Recovering;
         }
         let Folds::Under(is_cause) = other.finding.folds else { return false };

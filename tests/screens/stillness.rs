@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use pgwake::model::{Backlog, ByType, Event, Reading, TypeCount};
 use pgwake::recording;
 use pgwake::tui::state::playback::Playback;
 use pgwake::tui::state::{Msg, update};
 use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
+
+use crate::fixtures::{END, connected, quiet, send, setup};
 
 /// The tabs, the tiles, the lists, the heads of their columns, and the corners of all panels.
 const LABELS: [&str; 14] = [
@@ -88,5 +91,21 @@ fn a_calm_queue_has_a_still_first_screen() {
                 );
             }
         }
+    }
+}
+
+#[test]
+fn the_ready_jobs_of_the_types_add_up_to_their_tile() {
+    for (counted, shown) in [(4, "│ 7 ready"), (900, "│ 900 ready")] {
+        let mut app = connected(setup());
+        let mut sample = quiet(END);
+        let at = sample.taken_at;
+        sample.counts.ready = Reading::exact(counted, at);
+        let mut backlog = Backlog::empty(&sample.queue, at);
+        let types = vec![TypeCount { job_type: "mail".to_owned(), jobs: 7, ..TypeCount::default() }];
+        backlog.ready = Reading::exact(ByType { types, seen: 7, ..ByType::default() }, at);
+        send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+        crate::view::assert_shows(&app, (80, 24), &[shown]);
     }
 }

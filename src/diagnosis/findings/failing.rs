@@ -47,6 +47,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(judged) = found {
         return judged;
     }
+    if !is_on_record && reading.current().is_some_and(|attempts| nearly_repeats(&attempts.all)) {
+        return Judged { verdict: super::Verdict::Near, ..Judged::good("some") };
+    }
     let is_missed = facts.reports_no_workers() && sample.activity.why_attempts_missed().is_some();
     let is_watched = sample.flow.failed.is_current() || sample.activity.seen_ends.is_some();
     if reading.is_current() || is_watched && !is_missed {
@@ -192,6 +195,11 @@ fn describe(attempts: &Attempts, of: &Outcomes) -> Option<Failures> {
         return Some(if is_every { Failures::Every(lasted) } else { Failures::Most });
     }
     (of.retrying_again >= JOBS && of.retrying_again * 3 >= of.retrying * 2).then_some(Failures::Repeated)
+}
+
+/// While jobs keep failing, the share of repeated failures swings around its limit. That must not end an alert.
+fn nearly_repeats(of: &Outcomes) -> bool {
+    of.retrying_again >= JOBS && of.retrying_again * 3 >= of.retrying
 }
 
 fn sentence(attempts: &Attempts, job_type: Option<&str>, of: &Outcomes) -> Option<String> {

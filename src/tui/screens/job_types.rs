@@ -87,9 +87,18 @@ fn queue_rates(ui: Ui<'_>) -> Vec<Piece> {
     ] {
         let value = ui.app.series().and_then(|series| series.rate(curve, now));
         let role = if value > Some(0.0) && !ui.app.is_stale(ui.now) { role } else { Role::Dim };
-        let value = value.map_or_else(|| "—".to_owned(), rate);
+        let is_bound = ui.app.sample().is_some_and(|sample| match curve {
+            Curve::Arrived => sample.flow.arrived.is_bound(),
+            Curve::Done => sample.flow.done.is_bound(),
+            _ => sample.flow.failed.is_bound(),
+        });
+        let value = match value {
+            Some(value) if !is_bound => rate(value),
+            Some(value) if value > 0.0 => format!("≥{}", rate(value)),
+            _ => "—".to_owned(),
+        };
         let gap = if pieces.is_empty() { "" } else { " ·" };
-        pieces.push(ui.piece(format!("{gap} {value:>5} {name}"), role));
+        pieces.push(ui.piece(format!("{gap}{value:>6} {name}"), role));
     }
     pieces
 }

@@ -7,12 +7,13 @@ use chrono::{DateTime, TimeDelta, Utc};
 use crate::diagnosis::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{FINDINGS, Facts, Level, Verdict};
-use crate::model::{Holder, Quality, Reading, Sample};
+use crate::model::{Holder, JobState, Quality, Reading, Sample};
 use crate::text::{age, count, counted, percent, rate, wrap};
 use crate::tui::paint::level_symbol;
 use crate::tui::state::Tile;
 use crate::tui::widgets::chart::spark;
 use crate::tui::widgets::reading::{format_count, format_reading, whole_seconds};
+use crate::tui::widgets::totals;
 use crate::tui::{Role, Ui};
 
 /// The time that one cell of a trend stands for.
@@ -54,7 +55,11 @@ pub(super) fn lines(ui: Ui<'_>, tile: Tile, cells: usize) -> [Line; 2] {
 
 fn queue(ui: Ui<'_>, facts: Facts<'_>) -> [Line; 2] {
     let Sample { counts, vitals, .. } = facts.sample;
-    let ready = format_reading(ui, &counts.ready, format_count(&counts.ready));
+    let ready = format_reading(
+        ui,
+        &totals::waiting(ui, JobState::Ready, &counts.ready),
+        format_count(&counts.ready),
+    );
     let mut first = Line::new([format!("{} ready", ready.value), ready.value], ready.role);
     for more in other_waiting(ui, facts.sample) {
         first.wordings.insert(0, format!("{} · {more}", first.wordings[0]));
@@ -79,9 +84,8 @@ fn other_waiting(ui: Ui<'_>, sample: &Sample) -> Vec<String> {
     if let paused @ 1.. = paused_jobs(ui) {
         all.push(format!("{} paused", count(paused)));
     }
-    for (word, jobs) in
-        [("blocked", sample.counts.blocked.as_ref()), ("scheduled", Some(&sample.counts.scheduled))]
-    {
+    let scheduled = totals::waiting(ui, JobState::Scheduled, &sample.counts.scheduled);
+    for (word, jobs) in [("blocked", sample.counts.blocked.as_ref()), ("scheduled", Some(&scheduled))] {
         if let Some(jobs) = jobs
             && jobs.value() > Some(&0)
         {
@@ -98,8 +102,8 @@ pub(in crate::tui) fn paused_jobs(ui: Ui<'_>) -> u64 {
 }
 
 fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
-    let reading = &facts.sample.vitals.oldest_ready;
-    let limit_s = facts.limits.oldest_ready_s;
+    let reading = &totals::oldest_ready(ui, facts.sample);
+    let limit_s = facts.thresholds().oldest_ready_s;
     let text = format_reading(ui, reading, |oldest| age(oldest.unwrap_or(0.0)));
     let first = match reading.value() {
         None => return unknown(text.note, cells),
@@ -119,7 +123,7 @@ fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
 }
 
 fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
-    let running = &facts.sample.counts.running;
+    let running = &totals::running(facts.sample);
     let text = format_reading(ui, running, format_count(running));
     if running.value().is_none() {
         return unknown(text.note, cells);
