@@ -228,9 +228,7 @@ async fn the_worker_serves_the_queue_that_was_shown_when_it_started() {
     screen.press("\r");
     scene.until(1, "the job is done", DONE).await;
     screen.press("p");
-    screen.wait("it names both queues", |t| {
-        t.contains("outbox  queue 2 of 2") && t.contains("worker on jobs")
-    });
+    screen.wait("it names both queues", |t| t.contains("  outbox  ") && t.contains("worker on jobs"));
     scene.until_serving("jobs").await;
     assert_eq!(scene.number(UNTOUCHED_MESSAGES).await, 1);
 

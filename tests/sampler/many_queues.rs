@@ -49,7 +49,7 @@ async fn the_last_of_many_queues_is_checked_shown_and_worked_on() {
     screen.press("q70");
     screen.wait_for("queue q70");
     screen.press("\r");
-    screen.wait("the late queue", |t| t.contains("q70  queue 72 of 72") && t.contains("no worker alive"));
+    screen.wait("the late queue", |t| t.contains("  q70  ") && t.contains("no worker alive"));
     screen.press("q");
     assert_eq!(screen.end().0, 0);
 

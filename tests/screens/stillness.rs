@@ -22,7 +22,7 @@ const LABELS: [&str; 14] = [
     "╭ Reconnects",
     "╭ Jobs",
     "╭ Lease holders",
-    " type ",
+    "│    type ",
     " longest ",
     "╭",
     "╮",
@@ -31,14 +31,15 @@ const LABELS: [&str; 14] = [
 ];
 
 /// The Overview after each sample, once all lists have been read.
-fn frames(width: u16, height: u16) -> Vec<Vec<String>> {
-    let recorded = recording::read(&include_bytes!("../recordings/calm.jsonl")[..]).unwrap();
+fn frames(path: &str, width: u16, height: u16) -> Vec<Vec<String>> {
+    let bytes = std::fs::read(format!("{}/tests/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let recorded = recording::read(bytes.as_slice()).unwrap();
     let mut playback = Playback::new(serde_json::from_value(recorded.about).unwrap(), recorded.events);
     let mut app = playback.app();
     update(&mut app, Msg::Resize(width, height), playback.now());
     let theme = Theme::load("dark").unwrap();
     let mut frames = Vec::new();
-    let mut at = playback.begin() + Duration::from_secs(20);
+    let mut at = playback.begin() + Duration::from_secs(12);
     while let Some(next) = playback.sample_after(at) {
         at = next;
         playback.go(&mut app, at);
@@ -72,10 +73,9 @@ fn row_names(frame: &[String], title: &str) -> Vec<String> {
     names
 }
 
-#[test]
-fn a_calm_queue_has_a_still_first_screen() {
+fn assert_still(path: &str, list: &str) {
     for (width, height) in [(80, 24), (140, 42)] {
-        let frames = frames(width, height);
+        let frames = frames(path, width, height);
         assert!(frames.len() > 20, "{}", frames.len());
         for pair in frames.windows(2) {
             let both = pair.concat().join("\n");
@@ -83,15 +83,23 @@ fn a_calm_queue_has_a_still_first_screen() {
                 let before = places(&pair[0], label);
                 assert!(!before.is_empty() && before == places(&pair[1], label), "{label:?} moved\n{both}");
             }
-            for list in ["╭ Jobs", "╭ Lease holders"] {
-                let before = row_names(&pair[0], list);
-                assert!(
-                    before.len() > 1 && before == row_names(&pair[1], list),
-                    "the rows of {list} moved\n{both}"
-                );
-            }
+            let before = row_names(&pair[0], list);
+            assert!(
+                before.len() > 1 && before == row_names(&pair[1], list),
+                "the rows of {list} moved\n{both}"
+            );
         }
     }
+}
+
+#[test]
+fn the_types_of_a_calm_queue_hold_still() {
+    assert_still("screens/incidents/steady.pgwake.jsonl", "╭ Jobs");
+}
+
+#[test]
+fn the_holders_of_a_calm_queue_hold_still() {
+    assert_still("recordings/calm.jsonl", "╭ Lease holders");
 }
 
 #[test]
