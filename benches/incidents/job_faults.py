@@ -2,7 +2,16 @@
 
 from dataclasses import replace
 
-from libraries import GRAPHILE, IN_DEPTH, LIBRARIES, PG_BOSS, PGQUEUER, PGWAKE, WITH_KEYS, Library
+from libraries import (
+    GRAPHILE,
+    IN_DEPTH,
+    LIBRARIES,
+    PG_BOSS,
+    PGQUEUER,
+    PGWAKE,
+    WITH_KEYS,
+    Library,
+)
 from processes import Process
 from scenario import Truth, fault
 from stage import Stage

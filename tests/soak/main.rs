@@ -199,7 +199,7 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
         let is_calm = ["healthy", "none waits or runs"].iter().all(|words| second.contains(words));
         // Poison jobs never succeed, which is a finding for five minutes after the last of them.
         first.contains("● listening")
-            && (is_calm || second.contains("every poison job fails"))
+            && (is_calm || second.contains("poison jobs fail"))
             && ["│ 0 ready", "│ 0 held", &failed].iter().all(|words| text.contains(words))
     };
     let seen = dashboard.until(SETTLED_WITHIN, true_now).await;
