@@ -265,7 +265,11 @@ fn by_account(facts: Facts<'_>) -> Option<Watched> {
 
 fn watched_queue(seen: SeenEnds, attempts: Option<&Attempts>) -> Option<Watched> {
     let FailingSpell { seconds, ends } = seen.failing?;
-    if attempts.is_some_and(|attempts| attempts.all.last_success_s.is_some() && attempts.has_successes && attempts.all.last_minute.failed > 0) {
+    if let Some(attempts) = attempts
+        && attempts.has_successes
+        && attempts.all.last_success_s.is_some()
+        && attempts.all.last_minute.failed > 0
+    {
         return None;
     }
     let failed = count(ends.failed);

@@ -37,7 +37,9 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         |line| ui.app.type_mark(&line.job_type),
         |line, w| ui.app.backlog().map_or_else(Vec::new, |backlog| type_row(ui, backlog, line, w)),
     );
-    if let Some(facts) = ui.app.backlog().and_then(|b| b.table.value()).filter(|_| below.height > 0) {
+    if below.height > 0
+        && let Some(facts) = ui.app.backlog().and_then(|b| b.table.value())
+    {
         paint::draw_line(buf, below.x, below.y, below.width, &table_size(ui, facts));
     }
 }
@@ -165,7 +167,10 @@ fn ready_then_and_now(ui: Ui<'_>, b: &Backlog) -> Option<(u64, u64)> {
     let types = b.ready.value().filter(|ready| !ready.more)?.types.iter();
     let then = types.filter(|of| ui.app.pause_of(&of.job_type).is_none()).map(|of| of.jobs).sum();
     let ready = &ui.app.sample()?.counts.ready;
-    let now = *ready.current().filter(|_| ready.quality() == Quality::Exact)?;
+    if ready.quality() != Quality::Exact {
+        return None;
+    }
+    let now = *ready.current()?;
     (then != now && now > 0).then_some((then, now))
 }
 
@@ -173,7 +178,8 @@ fn ready_then_and_now(ui: Ui<'_>, b: &Backlog) -> Option<(u64, u64)> {
 fn table_problems(b: &Backlog) -> Vec<String> {
     let mut out = Vec::new();
     if let Some(i) = b.inconsistent.value() {
-        let (n, more) = (i.without_due + i.for_ever, if i.more { "≥" } else { "" });
+        let n = i.without_due + i.for_ever;
+        let more = if i.more { "≥" } else { "" };
         if n > 0 {
             out.push(format!("{more}{} can't be claimed", count(n)));
         }
@@ -195,7 +201,8 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         grid::right_cell(ui, &millis(ms), cells, if ms.is_some() { role } else { Role::Unknown })
     };
     let queue = line.named_queue.as_deref();
-    let kind = kind_within(&line.job_type, queue.filter(|_| w[1] > 0));
+    let shown_queue = if w[1] > 0 { queue } else { None };
+    let kind = kind_within(&line.job_type, shown_queue);
     let (oldest, oldest_role) = match line.oldest {
         _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),
         None if line.of_sample.contains(&JobState::Ready) => ("none".to_owned(), Role::Dim),
@@ -310,7 +317,8 @@ fn table_size(ui: Ui<'_>, t: &TableFacts) -> Vec<Piece> {
         (false, Some(at)) => ago((ui.app.server_now(ui.now) - at).as_seconds_f64()),
         (false, None) => "never".to_owned(),
     };
-    let (table, indexes) = (bytes_count(t.table_bytes), bytes_count(t.index_bytes));
+    let table = bytes_count(t.table_bytes);
+    let indexes = bytes_count(t.index_bytes);
     vec![
         ui.piece("dead rows ", Role::Dim),
         ui.piece(dead, role),
