@@ -43,9 +43,12 @@ async fn enter_opens_a_targets_dashboard_and_esc_returns_to_the_same_row() {
 
     select(&mut screen, "good / outbox");
     screen.press("\r");
-    let text = screen.wait_for("bad / jobs: no worker alive");
-    let top = text.lines().next().unwrap();
-    assert!(top.contains("outbox  queue 2 of 2") && top.contains("PROD"), "{text}");
+    screen.wait("the opened queue, with the fleet's problem", |text| {
+        let top = text.lines().next().unwrap_or_default();
+        top.contains("outbox  queue 2 of 2")
+            && top.contains("PROD")
+            && text.contains("bad / jobs: no worker alive")
+    });
     screen.wait_for("read only: the target @good");
     screen.press(ESC);
     wait_for_row(&screen, &["▶", "good / outbox"]);

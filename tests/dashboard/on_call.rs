@@ -32,8 +32,9 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     let env = [("FOLDER", folder.to_str().unwrap()), ("DB", db.conninfo())];
     let script = r#"cd "$FOLDER" && XDG_STATE_HOME="$FOLDER" exec "$PGWAKE" "$DB""#;
     let mut screen = Screen::shell(script, &env, (200, 42));
-    let overview = screen.wait_for(" before pgwake started ");
-    assert!(overview.contains("jobs fail  since ") && overview.contains(" fail "), "{overview}");
+    screen.wait("the past and its verdict", |text| {
+        text.contains(" before pgwake started ") && text.contains("jobs fail  since ")
+    });
     screen.press("7");
     screen.wait_for("mail jobs began to fail (before pgwake started)");
     screen.wait_for("worker box-7 sent its last heartbeat (before pgwake started)");
@@ -86,8 +87,11 @@ async fn actions_of_a_colleague_appear_once_and_so_do_my_own() {
     screen.wait_for("mail paused, by ");
     colleague(&["resume", "mail", "--yes"]);
     screen.wait_for("mail resumed");
-    let events = screen.wait_for(": meanwhile");
-    assert!(events.contains("job 1000 retried by ") && events.contains(": before you came"), "{events}");
+    let events = screen.wait("both actions", |text| {
+        text.contains(": meanwhile")
+            && text.contains("job 1000 retried by ")
+            && text.contains(": before you came")
+    });
     assert!(!events.contains("job 1001 retried by "), "{events}");
 }
 

@@ -90,11 +90,11 @@ async fn the_command_is_shown_and_runs_only_after_confirmation() {
     let scene = Scene::new("yes", "echo \"$1\" > $D/ran").await;
     let mut screen = scene.screen();
     screen.press("w");
-    let asked = screen.wait_for("Start a worker");
     let program = scene.folder.join("job").display().to_string();
-    let one_line = asked.replace(['│', '\n', ' '], "");
-    assert!(one_line.contains(&program) && asked.contains("\"--two words\""), "{asked}");
-    assert!(asked.contains("real work"), "{asked}");
+    screen.wait("the command and its warning", |text| {
+        let one_line = text.replace(['│', '\n', ' '], "");
+        one_line.contains(&program) && text.contains("\"--two words\"") && text.contains("real work")
+    });
     screen.press("\u{1b}");
     screen.wait("the question is gone", |t| !t.contains("Start a worker"));
     assert_eq!(scene.number(ATTEMPTS).await, 0);
