@@ -72,6 +72,10 @@ pub struct RowLocker {
     pub rows: u64,
 }
 
+impl RowLocker {
+    pub(crate) const LONGEST_CLAIM_S: f64 = LASTS;
+}
+
 /// Sessions that have locked the first due rows. Rows locked by several transactions at once aren't detected.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

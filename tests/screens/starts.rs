@@ -101,9 +101,11 @@ fn one_burst_is_not_falling_behind() {
 }
 
 #[test]
-fn a_lock_without_an_age_counts_only_if_its_session_is_hidden() {
-    for (state, name) in [(None, "rows-locked"), (Some("idle".to_owned()), "healthy")] {
-        let mut sample = waiting(END, 2, 3.0, 0);
+fn a_lock_without_an_age_counts_only_if_its_session_is_hidden_and_a_job_has_waited() {
+    for (state, waited, name) in
+        [(None, 3.0, "rows-locked"), (None, 0.2, "healthy"), (Some("idle".to_owned()), 3.0, "healthy")]
+    {
+        let mut sample = waiting(END, 2, waited, 0);
         let by = vec![RowLocker { pid: Some(7), state, rows: 1, ..RowLocker::default() }];
         sample.evidence.locked_rows = Reading::exact(LockedRows { seen: 2, by }, sample.taken_at);
         assert_eq!(verdict(&sample).name, name);

@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         };
     };
     let Some(locker) = main_locker(facts, rows) else { return Judged::good("none") };
-    if rows.by.iter().all(|locker| is_at_work(facts, locker)) {
+    if may_be_claim(facts, locker) || rows.by.iter().all(|locker| is_at_work(facts, locker)) {
         return Judged::good("probably by workers");
     }
     let name = locker_name(locker.pid, locker.prepared.as_ref(), &locker.application);
@@ -59,6 +59,13 @@ fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLock
 /// Where a table has no running state, a worker holds a job by its row lock.
 fn holds_by_lock(facts: Facts<'_>) -> bool {
     matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
+}
+
+/// A role that can't see the age of a lock can't tell it from a claim, until a job has waited for it.
+fn may_be_claim(facts: Facts<'_>, locker: &RowLocker) -> bool {
+    let has_expired = facts.sample.counts.expired.current().is_some_and(|expired| *expired > 0);
+    let Some(oldest) = facts.sample.vitals.oldest_ready.current() else { return false };
+    locker.seconds.is_none() && !has_expired && oldest.unwrap_or(0.0) < RowLocker::LONGEST_CLAIM_S
 }
 
 /// A worker's row lock is normal for a while, if other jobs get done.
