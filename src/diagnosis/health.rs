@@ -180,7 +180,9 @@ fn succeeds(facts: Facts<'_>) -> Answer {
     let any_ends = facts.trend.now.done.is_some_and(|done| done > 0.0);
     let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();
     match sample.flow.failed.current() {
-        Some(rate) if *rate > 0.0 => Answer::Yes("some attempts fail".to_owned()),
+        Some(rate) if *rate > 0.0 || facts.trend.now.failed > Some(0.0) => {
+            Answer::Yes("some attempts fail".to_owned())
+        }
         None if attempts.is_none()
             && !counts_failures
             && sample.counts.failed.exact_value() != Some(&0) =>
