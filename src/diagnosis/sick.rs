@@ -1,51 +1,14 @@
-//! The leases, workers and types that lists mark as sick.
+//! The workers and types that lists mark as sick.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use super::alerts::QueueAlerts;
 use super::culprit::Culprit;
 use super::facts::Facts;
-use super::finding::Level;
 use super::headline;
-use super::stuck::{LeaseJudge, Standing};
 
 /// While jobs fail, a type shares the blame from this many failures in a minute, if they outnumber its successes.
 const FAILURES: u64 = 3;
-
-/// The stuck leases of one sample. Abandoned ones are critical, and long ones get a warning.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct StuckLeases {
-    pub by_job: HashMap<String, Level>,
-    /// The worst level among each worker's leases.
-    pub by_holder: HashMap<String, Level>,
-    pub types: HashSet<String>,
-}
-
-impl StuckLeases {
-    pub(crate) fn find(facts: Facts<'_>) -> Self {
-        let mut stuck = Self::default();
-        let mut judge = LeaseJudge::new(facts);
-        for lease in facts.leases() {
-            let level = match judge.standing(lease) {
-                Standing::Orphaned(_) | Standing::Expired => Level::Critical,
-                Standing::Long(_) => Level::Warn,
-                Standing::Undated | Standing::Normal => continue,
-            };
-            stuck.by_job.insert(lease.id.clone(), level);
-            stuck.types.insert(lease.job_type.clone());
-            let worst = stuck.by_holder.entry(lease.holder.clone()).or_insert(level);
-            *worst = level.max(*worst);
-        }
-        // Of thousands of leases only some are listed, but the sums cover all.
-        let gone = facts.gone_names();
-        for holder in facts.sample.holders.current().into_iter().flatten() {
-            if holder.expired > 0 || gone.contains(holder.name.as_str()) {
-                stuck.by_holder.entry(holder.name.clone()).or_insert(Level::Critical);
-            }
-        }
-        stuck
-    }
-}
 
 /// The types and workers that have a part in a problem. A finding names only the worst of them.
 #[derive(Clone, Debug, Default)]

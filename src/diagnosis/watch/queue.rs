@@ -12,6 +12,7 @@ use crate::config::Thresholds;
 use crate::diagnosis::alerts::{Change, QueueAlerts};
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::headline::Inputs;
+use crate::diagnosis::memo::Memo;
 use crate::diagnosis::problem_log::ProblemLog;
 use crate::diagnosis::series::Series;
 use crate::model::{Backlog, Holder, LinkState, Sample};
@@ -43,6 +44,7 @@ pub struct QueueWatch<V = ()> {
     pub(crate) reconnects: Reconnects,
     /// All wake-ups on its channels until the newest sample.
     wakeups: u64,
+    memo: Memo,
     view: V,
 }
 
@@ -110,11 +112,11 @@ impl<V: Default> QueueWatch<V> {
         }
         self.sample = Some((sample.clone(), mono));
         let mut alerts = std::mem::take(&mut self.alerts);
-        let changes = alerts.observe(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
+        let changes = alerts.observe(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono));
         self.alerts = alerts;
         if !rules.is_in_fleet {
             let mut problems = std::mem::take(&mut self.problems);
-            let facts = Some(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
+            let facts = Some(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono));
             problems.observe(&Inputs {
                 facts,
                 alerts: &self.alerts,
@@ -151,6 +153,18 @@ impl<V: Default> QueueWatch<V> {
             trend: self.series.trend(mono),
             ..Facts::new(sample, backlog, limits, fallback_s)
         }
+    }
+
+    /// The same facts, whose verdicts the alerts and every frame share.
+    pub(crate) fn judged_once<'a>(
+        &'a self,
+        sample: &'a Arc<Sample>,
+        limits: &'a Thresholds,
+        fallback_s: f64,
+        mono: Duration,
+    ) -> Facts<'a> {
+        let memo = self.memo.about(sample, self.backlog.as_ref().map(|(backlog, _)| backlog));
+        Facts { memo: Some(memo), ..self.facts_of(sample, limits, fallback_s, mono) }
     }
 
     /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.

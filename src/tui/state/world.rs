@@ -11,7 +11,7 @@ use super::listing::type_trends::TypeTrends;
 use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
-use crate::diagnosis::{Facts, Memo, QueueWatch, Watch};
+use crate::diagnosis::{Facts, QueueWatch, Watch};
 use crate::export::happenings::Happening;
 use crate::model::{Embedded, Guide, LinkState, Offer, QueueFacts, Role, Sample};
 
@@ -29,7 +29,6 @@ pub struct QueueView {
     pub(super) seen_holders: SeenHolders,
     pub(super) type_trends: TypeTrends,
     pub(super) seen_types: SeenTypes,
-    memo: Memo,
 }
 
 impl QueueView {
@@ -47,8 +46,7 @@ impl QueueState {
     /// The input for evaluating findings. `None` before the first sample.
     pub fn facts<'a>(&'a self, setup: &'a Setup, mono: Duration) -> Option<Facts<'a>> {
         let (sample, _) = self.sample.as_ref()?;
-        let memo = self.memo.about(sample, self.backlog.as_ref().map(|(backlog, _)| backlog));
-        Some(Facts { memo: Some(memo), ..self.facts_of(sample, &setup.thresholds, setup.fallback_s, mono) })
+        Some(self.judged_once(sample, &setup.thresholds, setup.fallback_s, mono))
     }
 }
 

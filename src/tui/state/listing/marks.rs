@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::sync::{Arc, Weak};
 
 use crate::diagnosis::Level;
-use crate::diagnosis::sick::{Blamed, StuckLeases};
+use crate::diagnosis::sick::Blamed;
+use crate::diagnosis::stuck_leases::StuckLeases;
 use crate::diagnosis::why_job_waits::is_growing;
 use crate::model::{Backlog, Cause, JobRow, JobState, Lease, LeaseDetail, Sample};
 use crate::tui::state::App;
@@ -14,7 +15,7 @@ pub(in crate::tui::state) struct Marks {
     /// These only tell whether the data is still the same.
     sample: Weak<Sample>,
     backlog: Weak<Backlog>,
-    pub(super) stuck: StuckLeases,
+    pub(super) stuck: Arc<StuckLeases>,
     pub(super) blamed: Blamed,
     /// Indexes into the sample's leases.
     pub(super) lease_order: Vec<usize>,
@@ -36,7 +37,7 @@ fn updated(mut marks: Marks, app: &App) -> Option<Marks> {
     }
     let facts = queue.facts(&app.setup, *arrived)?;
     if !is_same_sample {
-        marks.stuck = StuckLeases::find(facts);
+        marks.stuck = facts.stuck_leases();
         marks.lease_order = order_leases(sample, &marks.stuck);
     }
     marks.blamed = Blamed::find(facts, &queue.alerts);
