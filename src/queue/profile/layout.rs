@@ -48,6 +48,8 @@ text_enum! {
         FailedAt = "failed_at",
         CancelledAt = "cancelled_at",
         DeletedAt = "deleted_at",
+        HeartbeatAt = "heartbeat_at",
+        UpdatedAt = "updated_at",
     }
 }
 
