@@ -16,8 +16,10 @@ pub(super) fn doubt_counts(sample: &mut Sample, always: &[JobState]) {
     let mut doubtful = Vec::new();
     if may_be(JobState::Ready) {
         doubtful.extend([&mut counts.ready, &mut counts.scheduled]);
-        if sample.vitals.oldest_ready.current() == Some(&None) {
-            sample.vitals.oldest_ready = Reading::unknown(why.clone());
+        match sample.vitals.oldest_ready.current().copied() {
+            Some(None) => sample.vitals.oldest_ready = Reading::unknown(why.clone()),
+            Some(waited) => sample.vitals.oldest_ready = Reading::at_least(waited, sample.taken_at),
+            None => {}
         }
     }
     if may_be(JobState::Running) {

@@ -28,6 +28,7 @@ mod failures;
 mod first_contact;
 mod fleet;
 mod fleet_logins;
+mod guessed_rules;
 mod guessed_tables;
 mod hand_over;
 mod inputs;

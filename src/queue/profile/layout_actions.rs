@@ -5,7 +5,7 @@ use super::give_up_note::GiveUpNote;
 use super::layout::{AttemptsCount, Role};
 use super::layout_sql::LayoutSql;
 use super::library::Library;
-use super::shape::{Column, Kind};
+use super::shape::Column;
 use super::{ActionSql, OutcomeRule, SkipRule};
 use crate::model::JobState;
 use crate::text::{clean, quote_ident, quote_literal};
@@ -65,9 +65,7 @@ impl<'a> Update<'a> {
     /// Returns whether there is such a column, and pgwake knows what to write into it.
     fn mark(&mut self, role: Role) -> bool {
         let Some(column) = self.table.column(role) else { return false };
-        let value =
-            if column.kind == Kind::Bool { Some("true".to_owned()) } else { self.table.now_in(column) };
-        let Some(value) = value else { return false };
+        let Some(value) = self.table.mark_of(column) else { return false };
         self.set(column, value);
         true
     }

@@ -112,7 +112,7 @@ impl<'a> LayoutSql<'a> {
             states.extend([JobState::Ready, JobState::Failed]);
         }
         // Such jobs may be waiting for a retry.
-        if layout.has_unclear.contains(&JobState::Failed) {
+        if layout.has_unclear.contains(&JobState::Failed) || layout.has_unclear.contains(&JobState::Ready) {
             states.push(JobState::Ready);
         }
         states
@@ -260,6 +260,17 @@ impl<'a> LayoutSql<'a> {
             Clock::Epoch(units) => Some(format!("floor(date_part('epoch', now()) * {units})::int8")),
             Clock::Unknown => None,
         }
+    }
+
+    /// The value that marks a row: the present, or else a flag's.
+    pub(super) fn mark_of(self, column: &Column) -> Option<String> {
+        if column.kind == Kind::Bool {
+            return Some("true".to_owned());
+        }
+        if column.is_number_flag() && !self.clocks.contains_key(&column.name) {
+            return Some("1".to_owned());
+        }
+        self.now_in(column)
     }
 
     /// A column's time in [`LayoutSql::zone`].

@@ -5,6 +5,7 @@ use serde::de::DeserializeOwned;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
+use super::vocabulary::is_flag_name;
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::{qualified, quote_ident};
 
@@ -82,6 +83,17 @@ pub(crate) struct Column {
     checks: Vec<String>,
     /// The most common values by the statistics, for columns that are named like a state.
     pub common: Vec<String>,
+    /// For columns that are named like a state, if this role may read the other table.
+    pub refers_to: Option<ForeignKey>,
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+pub(crate) struct ForeignKey {
+    /// Quoted for SQL.
+    pub relation: String,
+    pub key: String,
+    /// The first columns that hold text.
+    pub texts: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -92,6 +104,7 @@ pub(crate) enum Kind {
     Integer,
     Number,
     Bool,
+    Date,
     /// A time without a zone.
     Timestamp,
     Timestamptz,
@@ -175,6 +188,7 @@ impl Shape {
                 column.labels = more.checks.iter().find_map(|sql| allowed_values(sql)).unwrap_or_default();
             }
             (column.default, column.comment, column.common) = (more.default, more.comment, more.common);
+            column.refers_to = more.refers_to;
         }
         (self.predicates, self.code) = (details.predicates, details.code);
     }
@@ -213,9 +227,21 @@ impl Column {
         (value.parse::<i64>().is_ok() || value.parse::<bool>().is_ok()).then(|| value.to_owned())
     }
 
+    /// Whether it's a number that's named like a boolean, such as `processed`.
+    pub(crate) fn is_number_flag(&self) -> bool {
+        self.kind.is_number() && is_flag_name(&self.name)
+    }
+
     /// The condition that this column marks a row: it's true, or has a value. A number that can't be null uses 0 for none.
     pub(crate) fn marks(&self, is_set: bool) -> String {
         let sql = self.sql();
+        if self.is_number_flag() || self.kind.is_number() && !self.not_null && self.starts_at_zero() {
+            return match (is_set, self.not_null) {
+                (true, _) => format!("{sql} <> 0"),
+                (false, true) => format!("{sql} = 0"),
+                (false, false) => format!("({sql} is null or {sql} = 0)"),
+            };
+        }
         match (self.kind, self.not_null, is_set) {
             (Kind::Bool, _, true) => sql,
             (Kind::Bool, true, false) => format!("not {sql}"),
@@ -229,10 +255,15 @@ impl Column {
         }
     }
 
+    pub(crate) fn starts_at_zero(&self) -> bool {
+        self.default_value().as_deref() == Some("0")
+    }
+
     /// The value that takes the mark away. `None` if the column has no such value.
     pub(crate) fn no_mark(&self) -> Option<&'static str> {
         match (self.kind, self.not_null) {
             (Kind::Bool, _) => Some("false"),
+            (Kind::Integer | Kind::Number, _) if self.starts_at_zero() => Some("0"),
             (_, false) => Some("null"),
             (Kind::Integer | Kind::Number, true) => Some("0"),
             (Kind::Text, true) => Some("''"),

@@ -7,7 +7,7 @@ select jsonb_build_object(
                when b.typname in ('int2', 'int4', 'int8') then 'integer'
                when b.typname in ('float8', 'numeric') then 'number'
                when b.typname in ('json', 'jsonb', 'bytea') then 'data'
-               when b.typname in ('bool', 'timestamp', 'timestamptz', 'uuid') then b.typname
+               when b.typname in ('bool', 'date', 'timestamp', 'timestamptz', 'uuid') then b.typname
                else 'other' end,
   'labels', array(select e.enumlabel from pg_enum e where e.enumtypid = b.oid
                   order by e.enumsortorder limit 100))

@@ -10,6 +10,18 @@ select jsonb_build_object(
                       where k.contype = 'c'
                         and (k.conrelid = c.oid and k.conkey = array[a.attnum] or k.contypid = a.atttypid)
                       limit 5),
+      'refers_to', (select jsonb_build_object(
+                      'relation', format('%I.%I', rn.nspname, r.relname),
+                      'key', (select attname from pg_attribute where attrelid = r.oid and attnum = k.confkey[1]),
+                      'texts', array(select x.attname from pg_attribute x join pg_type t on t.oid = x.atttypid
+                                     where x.attrelid = r.oid and x.attnum > 0 and t.typcategory in ('S', 'E')
+                                     order by x.attnum limit 5))
+                    from pg_constraint k join pg_class r on r.oid = k.confrelid
+                    join pg_namespace rn on rn.oid = r.relnamespace
+                    where a.attname ~* 'stat|stage|phase'
+                      and k.contype = 'f' and k.conrelid = c.oid and k.conkey = array[a.attnum]
+                      and has_schema_privilege(rn.oid, 'usage') and has_table_privilege(r.oid, 'select')
+                    limit 1),
       'common', array(select left(v, 64) from pg_stats s, unnest(s.most_common_vals::text::text[]) v
                       where a.attname ~* 'stat|stage|phase' and s.n_distinct between 1 and 30
                         and s.schemaname = n.nspname and s.tablename = c.relname and s.attname = a.attname

@@ -4,20 +4,24 @@ use crate::model::JobState;
 
 /// Within a state, the most common words come first.
 const READY: &str = "ready pending queued enqueued available new waiting created todo unprocessed unsent unpublished \
-                     not_sent not_started unclaimed to_send init initial submitted received requested idle";
+                     not_sent not_started unclaimed to_send init initial submitted received requested idle \
+                     queue in_queue wait to_process not_processed ready_to_send ready_to_run pending_send runnable \
+                     awaiting undelivered unhandled unstarted";
 /// Words for jobs that wait, perhaps until a later time.
 const LATER: &str = "scheduled delayed deferred snoozed postponed";
 const RETRY: &str = "retry retrying retryable pending_retry retry_pending waiting_retry retry_wait retry_scheduled \
-                     awaiting_retry failed_retryable requeued backoff";
+                     awaiting_retry failed_retryable requeued backoff to_retry retry_later will_retry needs_retry \
+                     failed_retry retryable_failed retryable_failure retryable_error retry_waiting rescheduled";
 const RUNNING: &str = "running processing in_progress active executing claimed locked leased started sending \
                        publishing in_flight doing picked reserved working taken acquired dispatching delivering \
-                       in_process";
+                       in_process assigned dequeued picked_up fetching crawling uploading downloading syncing generating ongoing busy";
 const DONE: &str = "done completed succeeded success sent processed published delivered finished complete successful \
-                    ok dispatched acked acknowledged consumed handled synced executed skipped archived";
-const FAILED: &str = "failed error errored failure";
+                    ok dispatched acked acknowledged consumed handled synced executed skipped archived succeed relayed";
+const FAILED: &str = "failed error errored failure fail send_failed publish_failed published_failed";
 /// Words that mean that nobody will try again.
 const DEAD: &str = "dead dead_letter dead_lettered dlq discarded gave_up abandoned exhausted poison poisoned fatal \
-                    permanently_failed failed_permanently failed_permanent permanent_failure";
+                    permanently_failed failed_permanently failed_permanent permanent_failure failed_final \
+                    failed_terminal terminal_failure given_up buried";
 const CANCELLED: &str = "cancelled canceled aborted revoked killed";
 /// States that people set.
 const HUMAN: &str = "approved rejected paid unpaid shipped resolved closed draft accepted declined refunded confirmed \
@@ -64,6 +68,13 @@ pub(in crate::queue) fn means_retry(word: &str) -> bool {
 
 pub(in crate::queue) fn means_dead(word: &str) -> bool {
     is_among(word, DEAD)
+}
+
+/// Whether a column's name reads as a statement that's true or false.
+pub(super) fn is_flag_name(name: &str) -> bool {
+    let name = squash(name);
+    let name = name.trim_start_matches("is").trim_start_matches("has").trim_end_matches("flag");
+    name == "deleted" || usual_state(name).is_some_and(|state| state != JobState::Ready)
 }
 
 pub(in crate::queue) fn is_set_by_people(word: &str) -> bool {

@@ -58,7 +58,9 @@ pub(super) fn settle(
 
 /// Whether a number that's named like a time holds something else, such as a duration.
 pub(super) fn is_too_small(sample: &Sample, column: &Column) -> bool {
-    column.kind.is_number() && sample.latest(&column.name).is_some_and(|n| n > 0.0 && n < FIRST_EPOCH)
+    column.kind.is_number()
+        && !column.is_number_flag()
+        && sample.latest(&column.name).is_some_and(|n| n > 0.0 && n < FIRST_EPOCH)
 }
 
 /// Units in a second, by the size of a number.
@@ -74,6 +76,9 @@ fn unit(column: &Column, shape: &Shape, layout: &Layout, sample: &Sample) -> Opt
     };
     if let Some(unit) = by_size(&column.name) {
         return Some(settled(unit, "the size of its values"));
+    }
+    if column.is_number_flag() {
+        return None;
     }
     if column.type_name == "integer" {
         return Some(settled("seconds", "its type is too small for anything else"));

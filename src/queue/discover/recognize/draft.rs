@@ -32,8 +32,12 @@ impl Draft {
     ) -> Result<Self, Error> {
         let sample = Sample::read(session, &shape, &names::assign(&shape, true)).await?;
         let reading = guess::read(&shape, &sample);
-        let score =
-            score::weigh(&shape, &reading.layout, &reading.words, statements.claim_from(&shape.table));
+        let score = score::weigh(
+            &shape,
+            &reading.layout,
+            &sample.names_of(&reading.words),
+            statements.claim_from(&shape.table),
+        );
         let (points, doubt) = (score.points, score.doubt);
         let listened = statements.listened_to().into_iter().collect();
         Ok(Self { shape, reading, time: sample.time, listened, why_channel: "", points, doubt })
@@ -138,7 +142,7 @@ impl Draft {
         if layout.has(Role::Status) {
             return layout.words(JobState::Ready).is_empty().then_some("no state is known to mean ready");
         }
-        let markers = [Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil];
+        let markers = [Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil, Role::LockedBy];
         let is_marked = markers.iter().any(|role| layout.has(*role)) || self.has_due_column();
         (!is_marked && !self.deletes_done_rows()).then_some("no column says whether a row waits")
     }
@@ -251,11 +255,12 @@ pub(in crate::queue) fn clocks_of(layout: &Layout, shape: &Shape, time: &ServerT
         let (kind, said) = (shape.column(name)?.kind, layout.times.get(name));
         let said = said.or(layout.zone.as_ref().filter(|_| kind == Kind::Timestamp));
         let clock = match (kind, said.map(|text| Clock::parse(text, &time.zone))) {
-            (Kind::Timestamptz, _) => Clock::Native,
+            (Kind::Timestamptz | Kind::Date, _) => Clock::Native,
             (Kind::Timestamp, None) if time.offset == 0.0 => Clock::Native,
             (Kind::Timestamp, Some(clock @ (Clock::Native | Clock::Zone(_)))) => clock,
             (Kind::Integer | Kind::Number, Some(clock @ Clock::Epoch(_))) => clock,
             (Kind::Bool, _) => return None,
+            (_, None) if shape.column(name)?.is_number_flag() => return None,
             _ => Clock::Unknown,
         };
         Some((name.to_owned(), clock))

@@ -4,16 +4,15 @@ use std::collections::BTreeMap;
 
 use super::clocks::{self, is_too_small, units_of};
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
+use super::retries::{MANY_ATTEMPTS, PARTLY_RETRIED};
 use super::sample::{Group, Sample};
-use super::states::{PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
+use super::states::{LOCKS, USUAL, Words, known_words, missing_usual_words};
 use crate::model::{Fencing, JobState};
 use crate::queue::profile::{
     AttemptsCount, Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state,
 };
 use crate::text::quote_literal;
 
-/// A waiting job with this many attempts may have reached a limit that only the application knows.
-const MANY_ATTEMPTS: i64 = 3;
 const ALIKE: &str = "the table doesn't distinguish running jobs from those that wait for a later time";
 const LATE_RESULT: &str = "A late result of the old worker is ignored only if your workers check their lease \
                            when they finish a job.";
@@ -103,7 +102,7 @@ impl<'a> Guesser<'a> {
         let time = &self.sample.time;
         let seconds = group.latest.get(&column.name).and_then(|value| match column.kind {
             Kind::Timestamptz => Some(*value),
-            Kind::Timestamp => Some(value - time.offset.max(0.0)),
+            Kind::Timestamp | Kind::Date => Some(value - time.offset.max(0.0)),
             _ => units_of(*value).map(|(_, units)| value / units as f64),
         });
         seconds.is_some_and(|seconds| seconds > time.now + 1.0)
@@ -120,20 +119,28 @@ impl<'a> Guesser<'a> {
         let (shape, sample, layout) = (self.shape, self.sample, &self.found.layout);
         let is_put_off = |group: &Group| self.is_put_off(group);
         let words = Words { shape, layout, status, sample, known, is_put_off: &is_put_off };
-        let (meanings, mut known) = (words.meanings(), words.known);
+        let meanings = words.meanings();
+        let unseen_ready = words.unseen_ready_word(&meanings);
+        let may_hide_waiting = words.may_hide_waiting(&meanings);
+        let mut known = words.known;
         let default = status.default_value();
-        known.sort_by_key(|word| (Some(word) != default.as_ref(), rank(word)));
+        known.sort_by_key(|word| (Some(word) != default.as_ref(), rank(sample.name_of(word))));
         let Reading { layout, why_word, .. } = &mut self.found;
         for word in &known {
             let (state, why) = meanings[word];
             layout.set_word(word, state);
-            layout.has_unclear.extend(usual_state(word).filter(|usual| state != Some(*usual)));
+            layout
+                .has_unclear
+                .extend(usual_state(sample.name_of(word)).filter(|usual| state != Some(*usual)));
             why_word.insert(word.clone(), why);
         }
-        if known.is_empty() && status.kind == Kind::Text && sample.is_read && sample.groups.is_empty() {
+        if may_hide_waiting {
+            layout.has_unclear.push(JobState::Ready);
+        }
+        if let Some(word) = unseen_ready {
             // The first rows will show whether this is right: others are counted under their own word.
-            layout.set_word("pending", Some(JobState::Ready));
-            why_word.insert("pending".to_owned(), "the usual word; the table is empty");
+            layout.set_word(&word, Some(JobState::Ready));
+            why_word.insert(word, "the usual word; no job waits");
         }
         for (state, word) in missing_usual_words(layout, status) {
             layout.set_word(&word, Some(state));
@@ -204,23 +211,52 @@ impl<'a> Guesser<'a> {
         }
     }
 
+    /// A lock that no row lacks marks nothing: workers take the rows in which its time has passed.
+    fn lock_time_of_every_row(&self) -> Option<&'a Column> {
+        let layout = &self.found.layout;
+        let locks: Vec<&Column> = LOCKS.iter().filter_map(|role| self.column(*role)).collect();
+        let lock = match locks[..] {
+            [] => {
+                self.unused_times().chain(self.column(Role::CreatedAt)).find(|c| names::is_lock_time(c))?
+            }
+            [only] if names::may_hold_times(only) => only,
+            _ => return None,
+        };
+        if lock.kind.is_time() && !starts_unset(lock) {
+            return Some(lock);
+        }
+        let groups = &self.sample.groups;
+        let has_other_marker =
+            [Role::RunAt, Role::DoneAt, Role::FinishedAt].iter().any(|role| layout.has(*role));
+        (!has_other_marker
+            && !groups.is_empty()
+            && groups.iter().all(|group| group.marks.contains(&lock.name)))
+        .then_some(lock)
+    }
+
     /// Settles how a table without a state column marks its running jobs.
     fn read_lock_marker(&mut self) {
-        let always_set =
-            self.column(Role::LockedUntil).filter(|end| end.kind.is_time() && !starts_unset(end));
+        let always_set = self.lock_time_of_every_row();
         let layout = &mut self.found.layout;
-        let has_marker = layout.has(Role::LockedAt) || layout.has(Role::LockedBy);
-        if let Some(end) = always_set.filter(|_| !has_marker) {
-            layout.columns.remove(&Role::LockedUntil);
-            layout.add(Role::RunAt, &end.name);
+        if let Some(due) = always_set {
+            layout.columns.retain(|role, names| *role == Role::Id || !names.0.contains(&due.name));
+            layout.add(Role::RunAt, &due.name);
             // Its default may be any time in the past.
-            layout
-                .column(Role::CreatedAt)
-                .map(str::to_owned)
-                .into_iter()
-                .for_each(|c| layout.add(Role::RunAt, &c));
+            count_from_creation(layout);
+            if starts_unset(due) && !layout.has(Role::CreatedAt) {
+                layout.add(Role::RunAtUnset, &due.name);
+            }
         }
-        let has_marker = has_marker || layout.has(Role::LockedUntil);
+        if !LOCKS.iter().any(|role| layout.has(*role))
+            && self
+                .shape
+                .column(layout.column(Role::LeaseToken).unwrap_or_default())
+                .is_some_and(starts_unset)
+            && let Some(token) = layout.columns.remove(&Role::LeaseToken)
+        {
+            layout.columns.insert(Role::LockedBy, token);
+        }
+        let has_marker = LOCKS.iter().any(|role| layout.has(*role));
         let hides_rows = layout.all(Role::RunAt).iter().any(|name| fits(name, "visib ^vt$"));
         if !has_marker && (hides_rows || always_set.is_some()) {
             layout.unknown.extend([JobState::Running, JobState::Scheduled].map(|s| (s, ALIKE.to_owned())));
@@ -301,17 +337,10 @@ impl<'a> Guesser<'a> {
         let waiting: Vec<&Group> =
             self.sample.groups.iter().filter(|group| self.is_waiting(group)).collect();
         let some_have = |column: &&Column| waiting.iter().any(|group| group.marks.contains(&column.name));
-        let some_lack = |column: &&Column| waiting.iter().any(|group| !group.marks.contains(&column.name));
         let mut unclear = Vec::new();
         let others = self.shape.columns.iter().filter(|column| names::may_take_rows_out(column));
         unclear.extend(others.filter(some_have).map(|column| column.marks(true)));
-        let has_end = [Role::Status, Role::DoneAt, Role::FinishedAt].iter().any(|role| layout.has(*role));
-        // Every new row gets a due time, so the application has taken it away.
-        let due =
-            self.column(Role::RunAt).filter(|due| !due.not_null && (due.default.is_some() || !has_end));
-        unclear.extend(
-            due.filter(|_| !layout.has(Role::Status)).filter(some_lack).map(|due| due.marks(false)),
-        );
+        unclear.extend(self.lost_due_time(&waiting));
         let knows_failures = layout.has(Role::FailedAt)
             || layout.has(Role::MaxAttempts) && layout.has(Role::Attempts)
             || layout.conditions.failed.is_some()
@@ -336,6 +365,33 @@ impl<'a> Guesser<'a> {
         conditions.unclear = (!unclear.is_empty()).then(|| unclear.join(" or "));
     }
 
+    /// The condition for jobs whose due time the application may have taken away. An untried job without one is due now.
+    fn lost_due_time(&self, waiting: &[&Group]) -> Option<String> {
+        let layout = &self.found.layout;
+        let due = self.column(Role::RunAt)?;
+        let has_end = layout.has(Role::DoneAt) || layout.has(Role::FinishedAt);
+        if layout.has(Role::Status)
+            || due.not_null
+            || has_end && due.default.is_none() && !fits(&due.name, "^next retry")
+        {
+            return None;
+        }
+        let traces = [Role::StartedAt, Role::LastError];
+        let mut is_tried: Vec<String> =
+            traces.iter().filter_map(|role| Some(self.column(*role)?.marks(true))).collect();
+        is_tried.extend(self.column(Role::Attempts).map(|made| format!("{} > 0", made.sql())));
+        let mut without =
+            waiting.iter().filter(|group| !group.marks.contains(&due.name) && !group.are_attempts_used_up);
+        if is_tried.is_empty() {
+            // Every new row gets the default.
+            return (due.default.is_some() && without.next().is_some()).then(|| due.marks(false));
+        }
+        let has_tried = without.any(|group| {
+            !group.has_any(layout, &LOCKS) && (group.attempts > 0 || group.has_any(layout, &traces))
+        });
+        has_tried.then(|| format!("{} and ({})", due.marks(false), is_tried.join(" or ")))
+    }
+
     /// The most attempts of any waiting job, unless such a job is due again later.
     fn likely_limit(&self, waiting: &[&Group]) -> Option<i64> {
         let most =
@@ -358,6 +414,16 @@ impl<'a> Guesser<'a> {
     }
 
     fn fill_in_due(&mut self) {
+        if let Some(due) = self.column(Role::RunAt) {
+            let mut waiting = self.sample.groups.iter().filter(|group| self.is_waiting(group));
+            let lacks_default = !due.not_null
+                && due.default.is_some()
+                && waiting.any(|group| !group.marks.contains(&due.name));
+            // A job that's added for today hasn't waited since midnight.
+            if due.kind == Kind::Date || lacks_default {
+                count_from_creation(&mut self.found.layout);
+            }
+        }
         let may_be_unset = self.column(Role::RunAt).is_some_and(|due| !due.not_null);
         let layout = &mut self.found.layout;
         match (layout.column(Role::CreatedAt).map(str::to_owned), layout.has(Role::RunAt)) {
@@ -365,6 +431,15 @@ impl<'a> Guesser<'a> {
             (Some(created), true) if may_be_unset => layout.add(Role::RunAtUnset, &created),
             _ => {}
         }
+    }
+}
+
+/// Lets no wait begin before its job was added.
+fn count_from_creation(layout: &mut Layout) {
+    if let Some(created) = layout.column(Role::CreatedAt).map(str::to_owned)
+        && !layout.all(Role::RunAt).contains(&created)
+    {
+        layout.add(Role::RunAt, &created);
     }
 }
 

@@ -47,6 +47,7 @@ fn of_column(shape: &Shape, role: Role, name: &str) -> Option<String> {
     };
     let (kind, is_flag) = (column.kind, role.is_marker() && column.kind == Kind::Bool);
     let wanted = match role {
+        Role::RunAt if kind == Kind::Date => None,
         _ if role.is_time() => (!kind.is_time() && !kind.is_number() && !is_flag).then_some("a time"),
         Role::Attempts | Role::MaxAttempts | Role::Expiries => (!kind.is_number()).then_some("a number"),
         Role::Status => (kind.is_time() || kind == Kind::Data).then_some("a text, an enum or a number"),

@@ -10,8 +10,11 @@ mod guess;
 mod mistakes;
 mod names;
 mod questions;
+mod records;
+mod retries;
 mod sample;
 mod score;
+mod state_table;
 mod states;
 mod suggest;
 

@@ -29,7 +29,11 @@ const ASIDE: &str =
 const EXPIRY: &str = "expir deadline ttl valid keep retain purge timeout";
 const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+!executed executiontime processat \
                    processafter retry+!last ^due+!date visible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
-                   deliverat performat fireat sendat publishat dispatchat attemptat after$";
+                   deliverat performat fireat sendat publishat dispatchat attemptat after$ ^sendon$ \
+                   triggerat triggertime wakeat wakeup deferuntil deferredto deferreduntil plannedat";
+/// A date with such a name may be the due time, if no time is.
+const DUE_DAY: &str =
+    "^senddate$ ^rundate$ ^duedate$ ^processon$ ^processdate$ ^deliveron$ ^executiondate$";
 const LOCKED: &str = "lock+!block+!unlock claim reserv picked taken acquir fetched leased dequeu checkedout pulled \
                       processingat processingsince processingstart";
 const STARTED: &str =
@@ -57,7 +61,7 @@ const NO_COUNT: &str = "delay interval backoff after at$ ms$ sec id$ policy";
 
 const HOLDER: &str = "lockedby lockby claimedby leasedby takenby pickedby reservedby processingby heldby \
                       acquiredby lockowner leaseowner claimowner leaseholder lockholder worker+!type+!class+!pool \
-                      consumerid processorid executor runnerid instanceid nodeid ^owner$";
+                      consumerid processorid executor runnerid instanceid nodeid ^owner$ ^pid$ lockpid";
 const TOKEN: &str = "leasetoken claimtoken locktoken claimid leaseid lockid fencing";
 const ERROR: &str = "lasterror errormessage errormsg ^error$ lastfailure failurereason failreason failedreason \
                      failuremessage exception errmsg lasterr error";
@@ -80,6 +84,18 @@ pub(super) fn is_aside(name: &str) -> bool {
 
 pub(super) fn is_sent(name: &str) -> bool {
     fits(name, SENT)
+}
+
+pub(super) fn is_lock_time(column: &Column) -> bool {
+    may_hold_times(column) && fits(&column.name, LOCKED)
+}
+
+/// Whether it holds the time of something that happened to a job after its creation.
+pub(super) fn records_change(column: &Column) -> bool {
+    let names = ["updat modif chang ^last", STARTED, LOCKED, FAILED, DONE, FINISHED];
+    may_hold_times(column)
+        && !is_lease_end(&column.name)
+        && names.iter().any(|patterns| fits(&column.name, patterns))
 }
 
 pub(super) fn is_lease_end(name: &str) -> bool {
@@ -134,6 +150,9 @@ fn state_column(shape: &Shape) -> Option<&Column> {
     };
     let is_exact = |column: &Column| fits(&column.name, "^status$ ^state$");
     let can_be = |column: &&Column| {
+        if column.refers_to.is_some() && fits(&column.name, "^status ^state+!statement") {
+            return true;
+        }
         let is_of_others =
             fits(&column.name, OF_OTHERS) && (column.kind == Kind::Integer || usual_words(column) < 2);
         let fits_kind = matches!(column.kind, Kind::Text | Kind::Enum | Kind::Integer);
@@ -182,6 +201,11 @@ impl<'a> Roles<'a> {
         self.take(Role::LockedUntil, LEASE, |c| is_time(c) && is_lease_end(&c.name));
         let due: Vec<&Column> = self.free().filter(|c| is_event(c) && fits(&c.name, DUE)).collect();
         due.iter().for_each(|column| self.layout.add(Role::RunAt, &column.name));
+        for patterns in [DUE, DUE_DAY] {
+            self.take(Role::RunAt, patterns, |c| {
+                c.kind == Kind::Date && !is_aside(&c.name) && !is_expiry(&c.name)
+            });
+        }
         self.take(Role::LockedAt, LOCKED, is_marker);
         self.take(Role::StartedAt, STARTED, is_marker);
         self.take(Role::FailedAt, FAILED, is_marker);
@@ -199,8 +223,12 @@ impl<'a> Roles<'a> {
     }
 
     fn take_booleans(&mut self) {
-        let is_flag = |c: &Column| c.kind == Kind::Bool && !fits(&c.name, NEGATED);
-        let done = format!("{DONE} done$ {SENT} finished ^received$ {SUCCESS}");
+        // Beside a state or a total, numbers such as `processed` and `failed` count the items of a batch.
+        let may_count = self.layout.has(Role::Status) || self.free().any(|c| fits(&c.name, "^total"));
+        let is_flag = |c: &Column| {
+            (c.kind == Kind::Bool || c.is_number_flag() && !may_count) && !fits(&c.name, NEGATED)
+        };
+        let done = format!("{DONE} done$ {SENT} finished ^received$ {SUCCESS} ^issend+!ing+!er");
         // A flag says more than a time beside it, which may be set for other reasons.
         if !self.layout.has(Role::Status) && self.free().any(|c| is_flag(c) && fits(&c.name, &done)) {
             let time = self.layout.columns.remove(&Role::DoneAt);
@@ -209,7 +237,7 @@ impl<'a> Roles<'a> {
         }
         self.take(
             Role::LockedAt,
-            "locked picked processing running claimed inprogress reserved taken",
+            "locked picked processing running claimed inprogress inprocess inflight reserved taken sending",
             is_flag,
         );
         self.take(Role::FailedAt, "failed dead+!deadline poison", is_flag);
@@ -241,7 +269,7 @@ impl<'a> Roles<'a> {
 /// Whether a new row has no value in this column.
 pub(super) fn starts_unset(column: &Column) -> bool {
     match column.default_value() {
-        Some(value) => column.not_null && (value.is_empty() || value == "0"),
+        Some(value) => (column.not_null || column.kind.is_number()) && (value.is_empty() || value == "0"),
         None => !column.not_null && column.default.as_deref().is_none_or(|sql| sql.starts_with("NULL")),
     }
 }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio_postgres::Row;
 
-use super::names::{may_hold_times, may_take_rows_out};
+use super::names::{may_hold_times, may_take_rows_out, records_change};
+use super::state_table::read_names;
 use crate::model::Trouble;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::{Column, Kind, Layout, Role, Shape};
@@ -44,6 +45,8 @@ pub(super) struct Group {
     /// The columns that are true, or have a value.
     pub marks: BTreeSet<String>,
     pub are_attempts_used_up: bool,
+    /// Whether their due time is after their last change.
+    pub is_due_again: bool,
     /// Up to [`MAX_ATTEMPTS`].
     pub attempts: i64,
     /// The largest value of each time column. A time without a zone is read as UTC.
@@ -68,6 +71,8 @@ pub(super) struct Sample {
     pub groups: Vec<Group>,
     /// False if the table was locked, or too slow to read.
     pub is_read: bool,
+    /// The words for the values of the state column, where another table lists them.
+    pub names: BTreeMap<String, String>,
 }
 
 impl Sample {
@@ -75,18 +80,31 @@ impl Sample {
     pub(super) async fn read(session: &Session, shape: &Shape, layout: &Layout) -> Result<Self, Error> {
         let time = ServerTime::read(session).await?;
         let wanted = Wanted::new(shape, layout);
+        let names = match layout.column(Role::Status).and_then(|name| shape.column(name)) {
+            Some(status) => read_names(session, status).await?,
+            None => BTreeMap::new(),
+        };
         match session.query(&wanted.statement(shape, layout), &[]).await {
             Ok(rows) => {
                 let groups = rows.iter().map(|row| wanted.group(row)).collect::<Result<_, _>>()?;
-                Ok(Self { time, groups, is_read: true })
+                Ok(Self { time, groups, is_read: true, names })
             }
             Err(e)
                 if !e.is_session_lost() && matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) =>
             {
-                Ok(Self { time, ..Self::default() })
+                Ok(Self { time, names, ..Self::default() })
             }
             Err(e) => Err(e),
         }
+    }
+
+    /// What the application calls this value of the state column.
+    pub(super) fn name_of<'a>(&'a self, value: &'a str) -> &'a str {
+        self.names.get(value).map_or(value, String::as_str)
+    }
+
+    pub(super) fn names_of(&self, values: &[String]) -> Vec<String> {
+        values.iter().map(|value| self.name_of(value).to_owned()).collect()
     }
 
     pub(super) fn latest(&self, column: &str) -> Option<f64> {
@@ -119,12 +137,15 @@ impl<'a> Wanted<'a> {
             layout.roles().any(|(role, name)| name == column.name && wanted(role))
         };
         let is_time = |c: &&Column| {
-            may_hold_times(c) || c.kind.is_number() && has_role(c, &|role: Role| role.is_time())
+            may_hold_times(c)
+                || (c.kind.is_number() || c.kind == Kind::Date) && has_role(c, &|role: Role| role.is_time())
         };
         let mut times: Vec<&Column> = shape.columns.iter().filter(is_time).collect();
         times.sort_by_key(|column| !has_role(column, &|_| true));
         times.truncate(MAX_TIMES);
-        let marks_rows = |role: Role| role.is_marker() || matches!(role, Role::LockedBy | Role::LastError);
+        let marks_rows = |role: Role| {
+            role.is_marker() || matches!(role, Role::LockedBy | Role::LeaseToken | Role::LastError)
+        };
         let is_mark = |c: &&Column| {
             has_role(c, &marks_rows) || may_take_rows_out(c) || times.contains(c) && c.no_mark().is_some()
         };
@@ -139,12 +160,14 @@ impl<'a> Wanted<'a> {
         let used_up = number(Role::Attempts).zip(number(Role::MaxAttempts));
         let used_up =
             used_up.map_or("false".to_owned(), |(made, most)| format!("{made} >= nullif({most}, 0)"));
-        let flags = [used_up].into_iter().chain(self.marks.iter().map(|column| column.marks(true)));
+        let flags = [used_up, due_again(shape, layout)]
+            .into_iter()
+            .chain(self.marks.iter().map(|column| column.marks(true)));
         let flags: Vec<String> = flags.map(|flag| format!("({flag}) is true")).collect();
         let created = column(Role::CreatedAt).filter(|created| created.kind == Kind::Timestamp);
-        let latest = self.times.iter().map(|column| match column.kind.is_time() {
-            true => format!("date_part('epoch', max({}))", column.sql()),
-            false => format!("max({})::float8", column.sql()),
+        let latest = self.times.iter().map(|column| match column.kind {
+            Kind::Integer | Kind::Number => format!("max({})::float8", column.sql()),
+            _ => format!("date_part('epoch', max({}))", column.sql()),
         });
         let lags = self.times.iter().map(|column| match created {
             Some(created) if column.kind == Kind::Timestamp && created != *column => {
@@ -171,17 +194,31 @@ impl<'a> Wanted<'a> {
             let values = values.filter_map(|(column, value)| Some((column.name.clone(), value?)));
             Ok::<_, Error>(values.filter(|(_, value)| !value.is_nan()).collect())
         };
-        let marks = self.marks.iter().zip(flags.iter().skip(1)).filter(|(_, is_set)| **is_set);
+        let marks = self.marks.iter().zip(flags.iter().skip(2)).filter(|(_, is_set)| **is_set);
         Ok(Group {
             rows: row.field(0)?,
             word: row.text(1)?,
             marks: marks.map(|(column, _)| column.name.clone()).collect(),
             are_attempts_used_up: flags.first() == Some(&true),
+            is_due_again: flags.get(1) == Some(&true),
             attempts: row.field::<Option<i64>>(3)?.unwrap_or(0),
             latest: by_time(4)?,
             least_lag: by_time(5)?,
         })
     }
+}
+
+/// The condition that a row became due after its last change. Only times of one kind can be compared.
+fn due_again(shape: &Shape, layout: &Layout) -> String {
+    let mut conditions = vec!["false".to_owned()];
+    for due in layout.all(Role::RunAt).iter().filter_map(|name| shape.column(name)) {
+        let changes = shape.columns.iter().filter(|c| *c != due && c.kind == due.kind && records_change(c));
+        let changes: Vec<String> = changes.map(Column::sql).collect();
+        if !changes.is_empty() {
+            conditions.push(format!("{} > greatest({})", due.sql(), changes.join(", ")));
+        }
+    }
+    conditions.join(" or ")
 }
 
 fn rows(shape: &Shape) -> String {

@@ -1,6 +1,7 @@
 //! Weighs whether a table is a queue. Orders and tickets have a state, too, but no parts for workers.
 
 use super::names::{attempts_left, fits, is_sent};
+use super::records::why_record;
 use crate::model::JobState;
 use crate::queue::profile::{Layout, Role, Shape, is_set_by_people};
 
@@ -14,9 +15,10 @@ pub(super) const TELLING_TABLES: &str = "job|queue|outbox|inbox|task|work|messag
 
 /// What the rows of a table are, by the end of its name, if they aren't jobs.
 const RECORDS: &str = "order$ invitation$ invite$ ticket$ payment$ user$ account$ subscription$ invoice$ booking$ \
-                       application$ session$ token$ verification$ otp$ code$ migration$ log$ history$ audit$ \
-                       archive$ deadletter$ dlq$ attempt$ posting$ listing$ post$ transaction$ reset$ challenge$ \
-                       lock$ setting$ config$ definition$ schedule$ result$ stat$ metric$ ^failed ^dead ^completed";
+                       application$ session$ token$ verification$ otp$ code$ migration$ log$+!backlog audit$ \
+                       deadletter$ dlq$ attempt$ posting$ listing$ post$ transaction$ reset$ challenge$ \
+                       lock$ setting$ config$ definition$ schedule$ result$ stat$ metric$ template$ \
+                       ^failed ^dead ^completed";
 /// Columns that people fill in or read.
 const FOR_PEOPLE: &str = "^title$ assignee assignedto reporter salary company price amount currency password \
                           firstname lastname duedate approv reviewer reviewed codehash ^otp ^readat$ ^isread$";
@@ -29,7 +31,7 @@ pub(super) struct Score {
 }
 
 pub(super) fn is_queue_by_name(table: &str) -> bool {
-    fits(table, "queue$ queues$ outbox$")
+    fits(table, "queue$ queues$ outbox$ outboxes$")
 }
 
 /// `words` are those of the state column. `is_claimed` says that a session takes its rows with SKIP LOCKED.
@@ -37,6 +39,13 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
     let singular = shape.table.to_lowercase().trim_end_matches('s').to_owned();
     let is_named = |role, patterns| layout.all(role).iter().any(|name| fits(name, patterns));
     let has_word = |state| !layout.words(state).is_empty();
+    // Such a table shows few of its words.
+    let is_idle = fits(&singular, "queue outbox job$")
+        && layout.usual_words.contains(&JobState::Failed)
+        && !has_word(JobState::Running);
+    let is_sent_later = fits(&singular, "message$ mail$ sm$")
+        && is_named(Role::RunAt, "schedul send deliver next retry")
+        && has_word(JobState::Ready);
     let for_workers = [
         (2, layout.has(Role::Attempts) || attempts_left(shape).is_some()),
         (1, layout.has(Role::MaxAttempts)),
@@ -54,7 +63,7 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
         (1, layout.has(Role::Payload)),
         (1, is_named(Role::Payload, "payload args serialized")),
         (1, is_named(Role::JobType, "job task topic event messagetype handler queue")),
-        (1, has_word(JobState::Ready) && has_word(JobState::Failed)),
+        (1, has_word(JobState::Ready) && (has_word(JobState::Failed) || is_idle)),
         (
             1,
             is_named(Role::DoneAt, "process handled consumed")
@@ -63,6 +72,7 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
         (1, layout.has(Role::DoneAt) && is_queue_by_name(&shape.table)),
         (1, layout.has(Role::StartedAt) && layout.has(Role::FinishedAt)),
         (2, shape.code.iter().any(|code| fits(&code.text, "notify"))),
+        (2, is_sent_later),
         (5, is_claimed),
     ];
     let of_name = [
@@ -93,6 +103,9 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
     let lost: i32 = against.iter().map(|(points, ..)| points).sum();
     let has_state = layout.has(Role::Status) as i32;
     let points = parts + of_name.map_or(0, |(points, _)| points) - lost;
+    if !is_claimed && let Some(why) = why_record(shape, &singular, layout, words) {
+        return Score { points: points.min(CLOSE), doubt: Some(why) };
+    }
     Score {
         // Any table with a state column comes close enough to be named, if nothing speaks against it.
         points: if lost == 0 { points.max(has_state * CLOSE) } else { points },

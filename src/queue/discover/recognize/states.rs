@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use super::retries::PARTLY_RETRIED;
 use super::sample::{Group, Sample};
 use crate::model::JobState;
 use crate::queue::profile::{
-    Column, Kind, Layout, Role, Shape, is_set_by_people, literals, means_dead, means_later, means_retry,
-    spell_like, squash, usual_state,
+    Column, Kind, Layout, Role, Shape, is_set_by_people, literals, means_later, means_retry, spell_like,
+    squash, usual_state,
 };
 
-const LOCKS: [Role; 3] = [Role::LockedAt, Role::LockedBy, Role::LockedUntil];
+pub(super) const LOCKS: [Role; 3] = [Role::LockedAt, Role::LockedBy, Role::LockedUntil];
 const ENDS: [Role; 2] = [Role::FinishedAt, Role::DoneAt];
 const MAX_WORDS: usize = 40;
 
@@ -17,8 +18,6 @@ const MAX_WORDS: usize = 40;
 pub(super) type Meaning = (Option<JobState>, &'static str);
 
 pub(super) const USUAL: &str = "a usual word";
-/// The evidence for a word that means failed in some rows, and a retry in others.
-pub(super) const PARTLY_RETRIED: &str = "some of its rows are due again later";
 
 /// Every word that the column is known to take.
 pub(super) fn known_words(shape: &Shape, status: &Column, sample: &Sample) -> Vec<String> {
@@ -26,6 +25,7 @@ pub(super) fn known_words(shape: &Shape, status: &Column, sample: &Sample) -> Ve
     let of_indexes = of_indexes.flat_map(|sql| literals(sql)).filter(|word| usual_state(word).is_some());
     let of_rows = sample.words().into_keys().map(str::to_owned);
     let mut all: Vec<String> = status.default_value().into_iter().chain(status.labels.clone()).collect();
+    all.extend(sample.names.keys().cloned());
     let others =
         of_rows.chain(status.common.clone()).chain(of_indexes.filter(|_| status.kind == Kind::Text));
     all.extend(others.filter(|_| status.labels.is_empty()));
@@ -52,10 +52,13 @@ impl Words<'_> {
     pub(super) fn meanings(&self) -> BTreeMap<String, Meaning> {
         let mut all: BTreeMap<String, Meaning> = BTreeMap::new();
         for word in &self.known {
-            let meaning = match usual_state(word) {
+            let mut meaning = match self.usual(word) {
                 Some(JobState::Ready) => self.of_waiting_word(word),
                 Some(JobState::Failed) => self.of_failed_word(word),
-                Some(JobState::Done) if squash(word) == "dispatched" && self.count(JobState::Done) > 1 => {
+                Some(JobState::Done)
+                    if squash(self.sample.name_of(word)) == "dispatched"
+                        && self.count(JobState::Done) > 1 =>
+                {
                     (None, "it may mean running or done")
                 }
                 Some(state) => (Some(state), USUAL),
@@ -63,13 +66,18 @@ impl Words<'_> {
                     self.in_comment(word).map_or((None, ""), |state| (Some(state), "the column's comment"))
                 }
             };
+            if meaning.1 == USUAL && self.sample.name_of(word) != word {
+                meaning.1 = "its name in the table of states";
+            }
             all.insert(word.clone(), meaning);
         }
-        if let Some(default) = self.status.default_value().filter(|word| !is_set_by_people(word)) {
+        if let Some(default) =
+            self.status.default_value().filter(|word| !is_set_by_people(self.sample.name_of(word)))
+        {
             let has_ready = all.values().any(|(state, _)| *state == Some(JobState::Ready));
             let meaning = all.entry(default.clone()).or_default();
             if meaning.0 == Some(JobState::Ready)
-                || !has_ready && usual_state(&default).or(meaning.0).is_none()
+                || !has_ready && self.usual(&default).or(meaning.0).is_none()
             {
                 *meaning = (Some(JobState::Ready), "the column's default");
             }
@@ -79,7 +87,11 @@ impl Words<'_> {
         all
     }
 
-    fn groups<'a>(&'a self, word: &'a str) -> impl Iterator<Item = &'a Group> {
+    pub(super) fn usual(&self, word: &str) -> Option<JobState> {
+        usual_state(self.sample.name_of(word))
+    }
+
+    pub(super) fn groups<'a>(&'a self, word: &'a str) -> impl Iterator<Item = &'a Group> {
         self.sample.groups.iter().filter(move |group| group.word.as_deref() == Some(word))
     }
 
@@ -90,10 +102,10 @@ impl Words<'_> {
 
     /// The number of known words that usually mean this state.
     fn count(&self, state: JobState) -> usize {
-        self.known.iter().filter(|word| usual_state(word) == Some(state)).count()
+        self.known.iter().filter(|word| self.usual(word) == Some(state)).count()
     }
 
-    fn has_ended(&self, group: &Group) -> bool {
+    pub(super) fn has_ended(&self, group: &Group) -> bool {
         group.has_any(self.layout, &ENDS)
     }
 
@@ -112,7 +124,7 @@ impl Words<'_> {
 
     fn of_waiting_word(&self, word: &str) -> Meaning {
         let is_default = self.status.default_value().as_deref() == Some(word);
-        if is_default || self.count(JobState::Ready) == 1 || means_retry(word) {
+        if is_default || self.count(JobState::Ready) == 1 || means_retry(self.sample.name_of(word)) {
             return (Some(JobState::Ready), USUAL);
         }
         if self.always(word, |group| self.has_ended(group)) {
@@ -121,38 +133,16 @@ impl Words<'_> {
         if self.count(JobState::Running) == 0 && self.always(word, |group| self.is_held(group)) {
             return (Some(JobState::Running), "a worker has each of its rows");
         }
-        if squash(word) == "ready" && self.count(JobState::Done) == 0 && self.status.default.is_some() {
+        if squash(self.sample.name_of(word)) == "ready"
+            && self.count(JobState::Done) == 0
+            && self.status.default.is_some()
+        {
             return (None, "it may mean that the result is ready");
         }
-        if means_later(word) && !self.layout.has(Role::RunAt) {
+        if means_later(self.sample.name_of(word)) && !self.layout.has(Role::RunAt) {
             return (Some(JobState::Scheduled), USUAL);
         }
         (Some(JobState::Ready), USUAL)
-    }
-
-    /// Some applications say `failed` for a job that will be tried again.
-    fn of_failed_word(&self, word: &str) -> Meaning {
-        if means_dead(word) {
-            return (Some(JobState::Failed), USUAL);
-        }
-        let is_indexed_as_waiting = self.shape.predicates.iter().any(|sql| {
-            let listed = literals(sql);
-            !sql.contains("<>")
-                && listed.iter().any(|other| other == word)
-                && listed.iter().any(|other| usual_state(other) == Some(JobState::Ready))
-        });
-        let is_put_off =
-            self.groups(word).any(|group| !group.are_attempts_used_up && (self.is_put_off)(group));
-        let has_dead_word = self.known.iter().any(|other| means_dead(other));
-        let is_over = |group: &Group| group.are_attempts_used_up || self.has_ended(group);
-        match (has_dead_word, is_put_off || has_dead_word && is_indexed_as_waiting) {
-            (true, true) => (Some(JobState::Ready), "these jobs are tried again"),
-            (false, true) => (None, PARTLY_RETRIED),
-            (true, false) if self.layout.has(Role::RunAt) && !self.groups(word).all(is_over) => {
-                (None, "another word means failed for good")
-            }
-            _ => (Some(JobState::Failed), USUAL),
-        }
     }
 
     /// Reads a comment such as `0: pending, 1 = sending, done (2)`.
@@ -168,12 +158,54 @@ impl Words<'_> {
         })
     }
 
-    /// The state 0 waits if no other state has rows that aren't due yet.
+    /// A state waits if no other has rows that aren't due yet.
     fn add_by_due_times(&self, all: &mut BTreeMap<String, Meaning>) {
-        let is_later = |word: &&String| self.groups(word).any(self.is_put_off);
+        let later: Vec<&String> =
+            self.known.iter().filter(|word| self.groups(word).any(self.is_put_off)).collect();
         let has_ready = all.values().any(|(state, _)| *state == Some(JobState::Ready));
-        if !has_ready && self.known.iter().filter(is_later).eq(["0"]) && all["0"].0.is_none() {
-            all.insert("0".to_owned(), (Some(JobState::Ready), "only its rows are due later"));
+        if let [word] = later[..]
+            && !has_ready
+            && all[word] == (None, "")
+            && !is_set_by_people(self.sample.name_of(word))
+        {
+            all.insert(word.clone(), (Some(JobState::Ready), "only its rows are due later"));
+        }
+    }
+
+    /// Whether rows with a word that nothing explains may be waiting.
+    pub(super) fn may_hide_waiting(&self, all: &BTreeMap<String, Meaning>) -> bool {
+        let mut unexplained = self.known.iter().filter(|word| all[*word] == (None, ""));
+        unexplained.any(|word| {
+            let is_number = self.sample.name_of(word).parse::<i64>().is_ok();
+            self.groups(word).any(|group| {
+                let is_open = !self.has_ended(group) && !self.has_failed(group) && !self.is_held(group);
+                is_open && (is_number || group.is_due_again || (self.is_put_off)(group))
+            })
+        })
+    }
+
+    /// The likely word for waiting jobs, in a table that has no such job and no default for its state.
+    pub(super) fn unseen_ready_word(&self, all: &BTreeMap<String, Meaning>) -> Option<String> {
+        let has_ready =
+            all.values().any(|(state, why)| *state == Some(JobState::Ready) || *why == PARTLY_RETRIED);
+        let has_unexplained_rows =
+            self.sample.words().keys().any(|word| all.get(*word) == Some(&(None, "")));
+        if has_ready
+            || has_unexplained_rows
+            || !self.sample.is_read
+            || self.status.default_value().is_some()
+        {
+            return None;
+        }
+        if !self.status.labels.is_empty() || !self.sample.names.is_empty() {
+            let first = self.known.first()?;
+            return (all[first] == (None, "") && !is_set_by_people(self.sample.name_of(first)))
+                .then(|| first.clone());
+        }
+        match self.status.kind {
+            Kind::Text => Some(spell_like("pending", self.known.first().map_or("pending", String::as_str))),
+            Kind::Integer if !all.contains_key("0") => Some("0".to_owned()),
+            _ => None,
         }
     }
 
@@ -199,7 +231,8 @@ impl Words<'_> {
             (JobState::Ready, "only its rows haven't ended"),
         ];
         for (state, why) in ways {
-            let is_open = |word: &&String| all[*word] == (None, "") && !is_set_by_people(word);
+            let is_open =
+                |word: &&String| all[*word] == (None, "") && !is_set_by_people(self.sample.name_of(word));
             let fitting: Vec<&String> =
                 self.known.iter().filter(is_open).filter(|w| looks_like(state, w)).collect();
             let is_taken = all.values().any(|(found, _)| *found == Some(state));
