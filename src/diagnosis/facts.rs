@@ -85,7 +85,7 @@ impl<'a> Facts<'a> {
     pub(super) fn expired_leases(&self) -> impl Iterator<Item = &'a Lease> {
         let (at, pauses) = (self.sample.taken_at, self.pauses());
         let leases = self.sample.leases.current().into_iter().flatten();
-        leases.filter(move |l| l.is_expired(at) && !pauses.iter().any(|pause| pause.covers(&l.job_type)))
+        leases.filter(move |l| l.has_lapsed(at) && !pauses.iter().any(|pause| pause.covers(&l.job_type)))
     }
 
     /// Ready jobs and expired leases, which a worker would claim now.

@@ -216,6 +216,17 @@ impl PartialEq for Finding {
 
 impl Finding {
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
+        let judged = self.judge_as_queue(facts);
+        match &facts.sample.ways.doubt {
+            Some(why) if self.scope == Scope::Queue && judged.verdict == Verdict::Bad => {
+                Judged::not_applicable(why)
+            }
+            _ => judged,
+        }
+    }
+
+    /// The verdict if the table is a queue, which a guess may leave in doubt.
+    pub(super) fn judge_as_queue(&self, facts: Facts<'_>) -> Judged {
         let anew = || {
             let judged = (self.judge)(facts);
             if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }

@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::culprit::Culprit;
 use super::facts::{Facts, quantity};
-use super::finding::{Finding, Judged, Level, Verdict};
+use super::finding::{Finding, Judged, Level, Scope, Verdict};
+use super::findings::FINDINGS;
 use super::health::{Answer, WAITS};
 use super::onset::{self, Watched};
 use super::series::Series;
@@ -67,7 +68,8 @@ pub(super) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Di
         return answer("connecting", Level::Unknown, headline, "nothing is known yet");
     };
     let facts = Facts { trend: e.series.trend(e.mono), ..facts };
-    let mut found = worst_finding(facts, e, counts).unwrap_or_else(|| flow(facts));
+    let mut found =
+        worst_finding(facts, e, counts).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts));
     let survey =
         facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
     if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
@@ -173,6 +175,20 @@ pub(super) fn start_of(facts: Facts<'_>, e: &Inputs<'_>, finding: &Finding, culp
         past: e.series.past(),
     };
     onset::find(facts, finding, culprits, watched)
+}
+
+/// The first finding that would hold, if the table were known to be a queue.
+fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
+    let why = facts.sample.ways.doubt.as_ref()?;
+    for finding in FINDINGS.iter().filter(|finding| finding.scope == Scope::Queue) {
+        let judged = finding.judge_as_queue(facts);
+        if judged.verdict == Verdict::Bad {
+            let title = finding.title_for(&judged);
+            let detail = format!("{title} · no alert until e confirms it: {why} · {}", facts.waiting());
+            return Some(answer("unknown", Level::Unknown, "maybe a queue", detail));
+        }
+    }
+    None
 }
 
 fn flow(facts: Facts<'_>) -> Diagnosis {

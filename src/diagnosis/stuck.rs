@@ -10,6 +10,8 @@ use crate::model::{Lease, OnFailure};
 const BESIDE_OTHERS_S: f64 = 900.0;
 /// Any other job whose type has no past is long after this many seconds.
 const WITHOUT_PAST_S: f64 = 3600.0;
+/// A job is stuck this many seconds after its last heartbeat, however long its type takes.
+const LONGEST_SILENCE_S: f64 = 300.0;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
@@ -29,6 +31,8 @@ pub(crate) struct LongRun {
     pub dated_by: DatedBy,
     pub limit: RunLimit,
     pub is_worker_alive: bool,
+    /// Whether the row has a column for heartbeats, and this run has written none.
+    pub lacks_heartbeat: bool,
 }
 
 /// Where the length of a run comes from.
@@ -52,9 +56,13 @@ pub(crate) struct RunLimit {
 pub(crate) enum Basis {
     Configured,
     Timeout,
-    OwnPast { usual_s: f64 },
+    OwnPast {
+        usual_s: f64,
+    },
     OtherJobs,
     NoPast,
+    /// The time counts from the last heartbeat, and not from the start.
+    Heartbeat,
 }
 
 /// Classifies the leases of one sample. It looks up each worker and type once, because there may be thousands of leases.
@@ -93,7 +101,7 @@ impl<'a> LeaseJudge<'a> {
         if let Some(death) = self.death(lease) {
             return Standing::Orphaned(death);
         }
-        if lease.is_expired(sample.taken_at) {
+        if lease.has_lapsed(sample.taken_at) {
             // An assumed end proves nothing, so a long job stays long while workers have time to take it over.
             let overdue_s = lease.expires.map_or(0.0, |end| (sample.taken_at - end).as_seconds_f64());
             if sample.ways.lease_assumption.is_some() && overdue_s <= self.facts.fallback_s {
@@ -106,12 +114,18 @@ impl<'a> LeaseJudge<'a> {
         }
         let is_dated = lease.since.is_some() || lease.run.not_before.is_some() || lease.run.is_start_seen;
         let is_watched = lease.known_run_s(sample.taken_at).is_some_and(|s| s > self.shortest_long_s);
-        if is_dated || is_watched { Standing::Normal } else { Standing::Undated }
+        if is_dated || is_watched || lease.run.heartbeat_at.is_some() {
+            Standing::Normal
+        } else {
+            Standing::Undated
+        }
     }
 
     /// How long the job may have run, if that could be too long and only the general limits apply to it.
     pub(super) fn uncompared_s(&mut self, lease: &'a Lease) -> Option<f64> {
-        if !matches!(self.limit(lease, false)?.basis, Basis::OtherJobs | Basis::NoPast) {
+        if lease.silent_s(self.facts.sample.taken_at).is_some()
+            || !matches!(self.limit(lease, false)?.basis, Basis::OtherJobs | Basis::NoPast)
+        {
             return None;
         }
         let mut start = lease.known_start();
@@ -124,14 +138,34 @@ impl<'a> LeaseJudge<'a> {
 
     fn long_run(&mut self, lease: &'a Lease) -> Option<LongRun> {
         let now = self.facts.sample.taken_at;
-        let is_worker_alive = self.alive.contains(lease.holder.as_str())
+        let silent_s = lease.silent_s(now);
+        let lacks_heartbeat = silent_s.is_none() && self.facts.sample.ways.has_job_heartbeats;
+        let is_worker_alive = silent_s.is_some()
+            || self.alive.contains(lease.holder.as_str())
             || self.facts.sample.ways.leases_follow_heartbeats() && lease.expires.is_some();
         let limit = self.limit(lease, is_worker_alive)?;
+        if let Some(seconds) = silent_s {
+            let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, LONGEST_SILENCE_S);
+            if seconds > allowed_s {
+                let limit = RunLimit { seconds: allowed_s, basis: Basis::Heartbeat };
+                return Some(LongRun {
+                    seconds,
+                    dated_by: DatedBy::Start,
+                    limit,
+                    is_worker_alive: false,
+                    lacks_heartbeat,
+                });
+            }
+            // A job that's alive isn't compared with others.
+            if !matches!(limit.basis, Basis::Configured | Basis::Timeout) {
+                return None;
+            }
+        }
         if let Some(seconds) = lease.known_run_s(now)
             && seconds > limit.seconds
         {
             let dated_by = if lease.since.is_some() { DatedBy::Start } else { DatedBy::Watching };
-            return Some(LongRun { seconds, dated_by, limit, is_worker_alive });
+            return Some(LongRun { seconds, dated_by, limit, is_worker_alive, lacks_heartbeat });
         }
         // Behind a backlog, an old job may have started just now.
         let has_backlog = self.facts.oldest() > self.facts.limits.oldest_ready_s;
@@ -142,7 +176,8 @@ impl<'a> LeaseJudge<'a> {
         let recorded = self.facts.sample.activity.attempts.value();
         let waited_s = recorded.and_then(|all| all.of_type(&lease.job_type)?.longest_wait_s).unwrap_or(0.0);
         let waited_s = waited_s.max(self.facts.wait_limit(Some(&lease.job_type)));
-        let long = LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive };
+        let long =
+            LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive, lacks_heartbeat };
         (seconds > (limit.seconds + waited_s).max(BESIDE_OTHERS_S)).then_some(long)
     }
 

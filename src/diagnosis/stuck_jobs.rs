@@ -52,6 +52,7 @@ pub(super) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     }
     let compared = match longest.limit.basis {
         Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
+        Basis::Heartbeat => format!("no heartbeat for {}", age(longest.seconds)),
         _ => format!("limit {}", age(longest.limit.seconds)),
     };
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));

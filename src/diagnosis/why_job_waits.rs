@@ -209,6 +209,9 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     if is_own || worker.is_some_and(|worker| worker.silent_s(now) < JUST_SEEN_S) {
         return because("running", format!("{holder} is running it"));
     }
+    if let Some(silent_s) = lease.silent_s(now) {
+        return because("running", format!("{locked}; its last heartbeat was {}", ago(silent_s)));
+    }
     let sign_of_life = match (worker, lease.expires) {
         (Some(worker), _) => format!(
             "its last heartbeat was {}, and it counts as dead after {}",

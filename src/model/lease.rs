@@ -106,6 +106,9 @@ pub struct RunClues {
     /// Whether its worker would hold a lock in the database, and nobody does.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_lost_lock: bool,
+    /// The last sign of life in the job's own row. It may be that of an earlier run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heartbeat_at: Option<DateTime<Utc>>,
     /// Without a start time: the latest of the row's other times.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_before: Option<DateTime<Utc>>,
@@ -133,6 +136,9 @@ impl RunClues {
 }
 
 impl Lease {
+    /// A job counts as alive for at least this many seconds after a heartbeat.
+    pub(crate) const ALIVE_FOR_S: f64 = 120.0;
+
     /// The start, or else since when pgwake has seen the job running.
     pub(crate) fn known_start(&self) -> Option<DateTime<Utc>> {
         self.since.or(self.run.first_seen)
@@ -145,6 +151,21 @@ impl Lease {
 
     pub(crate) fn known_run_s(&self, server_now: DateTime<Utc>) -> Option<f64> {
         Some((server_now - self.known_start()?).as_seconds_f64())
+    }
+
+    /// Seconds since the last heartbeat of this run. `None` if it has had none.
+    pub(crate) fn silent_s(&self, server_now: DateTime<Utc>) -> Option<f64> {
+        let beat = self.run.heartbeat_at?;
+        if self.is_start_known() && self.known_start() > Some(beat) {
+            return None;
+        }
+        Some((server_now - beat).as_seconds_f64().max(0.0))
+    }
+
+    /// Whether the lease has ended, and no heartbeat since then shows that the job is still running.
+    pub(crate) fn has_lapsed(&self, server_now: DateTime<Utc>) -> bool {
+        let is_alive = self.silent_s(server_now).is_some_and(|silent| silent <= Self::ALIVE_FOR_S);
+        self.is_expired(server_now) && !(is_alive && self.run.heartbeat_at > self.expires)
     }
 
     pub fn is_expired(&self, server_now: DateTime<Utc>) -> bool {

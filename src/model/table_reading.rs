@@ -41,6 +41,8 @@ pub enum Counted {
 pub struct Question {
     pub text: String,
     pub choices: Vec<String>,
+    /// The index of the choice that's selected at first.
+    pub likely: usize,
     /// Whether a person may type another answer.
     pub takes_text: bool,
 }

@@ -24,6 +24,12 @@ pub struct Ways {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_attempts: bool,
     pub mover: Option<Mover>,
+    /// Whether each job's row has a column for heartbeats.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_job_heartbeats: bool,
+    /// Why the table may not be a queue. It then raises no alert.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<String>,
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_lease_ends: bool,

@@ -20,9 +20,9 @@ use std::sync::Arc;
 pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{Exceptions, by_case};
 pub(crate) use discover::{
-    Candidates, CatalogStamp, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK, find_mistakes,
-    find_queues, find_within, list_queues, open_beyond_reach, open_named, release_warnings, skipped_tables,
-    unsupported_releases,
+    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK,
+    find_mistakes, find_queues, find_within, list_queues, open_beyond_reach, open_named, release_warnings,
+    skipped_tables, unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};
@@ -57,7 +57,7 @@ pub(crate) use work::{HeartbeatAnswer, NumberedOutage, write_heartbeat, write_re
 use crate::model::QueueFacts;
 use crate::postgres::Param;
 use crate::text::clean;
-use profile::{Library, Profile};
+use profile::{Doubt, Library, Profile};
 
 /// Number of queues whose statements are sent at once. A statement's time limit includes the wait for those before it.
 pub(crate) const BATCH: usize = 64;
@@ -182,6 +182,17 @@ impl Queue {
         self.inner.profile.channel.as_deref()
     }
 
+    /// Whether pgwake is still looking for its channel.
+    pub(crate) fn lacks_channel(&self) -> bool {
+        self.inner.completed.is_channel_assumed
+            || self.channel().is_none() && self.profile().seeks_channel()
+    }
+
+    /// Whether it raises no alert until a row is known to have been deleted.
+    pub(crate) fn may_keep_rows(&self) -> bool {
+        self.inner.completed.doubt == Some(Doubt::MayKeepRows)
+    }
+
     pub fn has_key(&self) -> bool {
         self.inner.library.job.key.is_some()
     }
@@ -228,7 +239,10 @@ impl Queue {
     /// Whether only a change in the catalog can change how it's read. Channels and time zones may show in the rows.
     pub(crate) fn is_settled(&self) -> bool {
         let Inner { library, completed, missing, .. } = &*self.inner;
-        library.channels_sql.is_none() && !completed.is_channel_assumed && !missing.lacks_zone()
+        library.channels_sql.is_none()
+            && !completed.is_channel_assumed
+            && !missing.lacks_zone()
+            && !self.may_keep_rows()
     }
 
     /// Whether both read their tables in the same way, so that one can stand for both in two databases.
@@ -236,6 +250,7 @@ impl Queue {
         let (a, b) = (&*self.inner, &*other.inner);
         (&a.profile, &a.sequence, &a.missing, &a.pauses) == (&b.profile, &b.sequence, &b.missing, &b.pauses)
             && a.library == b.library
+            && a.completed.doubt == b.completed.doubt
             && a.completed.zone == b.completed.zone
             && self.facts() == other.facts()
             && self.all_statements() == other.all_statements()

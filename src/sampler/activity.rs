@@ -50,6 +50,9 @@ struct Watch {
     runs: RunWatch,
     glimpses: Glimpses,
     sessions: SessionWatch,
+    /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
+    rows: Option<u64>,
+    has_shrunk: bool,
 }
 
 /// What all queues of a batch share.
@@ -138,6 +141,14 @@ impl ActivityWatch {
 impl Watch {
     async fn complete(&mut self, context: Context<'_>, queue: &Queue, sample: &mut Sample, is_due: bool) {
         sample.ways = queue.ways();
+        if queue.may_keep_rows() {
+            if let Some(&rows) = sample.counts.ready.exact_value() {
+                self.has_shrunk |= self.rows.replace(rows) > Some(rows);
+            }
+            if self.has_shrunk {
+                sample.ways.doubt = None;
+            }
+        }
         sample.ways.limits =
             context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
         let at = sample.taken_at;

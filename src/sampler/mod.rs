@@ -5,6 +5,7 @@ mod activity;
 mod ask_queue;
 mod ask_server;
 mod attention;
+mod channel_watch;
 mod clients;
 mod event_buffer;
 mod fast;

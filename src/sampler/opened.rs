@@ -98,7 +98,12 @@ impl Opened {
             if now.missing_figures().knows_more_than(before.missing_figures()) {
                 return Err(Error::Changed(TIMES_CHANGED));
             }
-            if now.channels().any(|channel| before.channels().all(|known| known != channel)) {
+            if before.may_keep_rows() && !now.may_keep_rows() {
+                return Err(Error::Changed("a guessed table's rows get deleted, so it counts as a queue"));
+            }
+            if before.lacks_channel() && !now.lacks_channel()
+                || now.channels().any(|channel| before.channels().all(|known| known != channel))
+            {
                 return Err(Error::Changed("found a new wake-up channel"));
             }
         }

@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
+use super::channel_watch::ChannelWatch;
 use super::glimpses;
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
@@ -55,6 +56,7 @@ pub struct Sampler {
     open: Opened,
     /// Wake-up channels of the open queues.
     channels: watch::Sender<Vec<String>>,
+    channel_watch: ChannelWatch,
     /// `None` without a dashboard.
     attention: Option<Attention>,
     passes: Passes,
@@ -77,6 +79,7 @@ impl Sampler {
         Ok(Self {
             setup,
             channels: watch::Sender::new(queue::channels(&open.known.queues)),
+            channel_watch: ChannelWatch::default(),
             attention: None,
             open,
             passes: Passes::default(),
@@ -151,9 +154,14 @@ impl Sampler {
         self.attention.as_ref().map(|attention| attention.shown.borrow().clone())
     }
 
-    /// Fails with [`Error::Changed`] if a queue has come or gone. Call it between passes. It asks only every few seconds.
+    /// Fails with [`Error::Changed`] if a queue has come or gone, or got a channel. Call it between passes.
+    /// It asks only every few seconds.
     async fn ensure_same_tables(&mut self) -> Result<(), Error> {
-        self.open.ensure_same_tables(false).await
+        self.open.ensure_same_tables(false).await?;
+        if Box::pin(self.channel_watch.has_news(&self.open.session, &self.open.known.queues)).await? {
+            Box::pin(self.open.ensure_same_queues()).await?;
+        }
+        Ok(())
     }
 
     /// The queues whose rows now call for another time zone. Waits until `until` for new rows of those that look `late`.

@@ -20,7 +20,7 @@ pub(crate) async fn find_tables(
         });
         is_unsupported || open.iter().any(|queue| queue.has_table(schema, table))
     };
-    let mut found = Box::pin(Candidates::find(session, &is_known, open.is_empty())).await?;
+    let mut found = Box::pin(Candidates::find(session, &is_known)).await?;
     let mut taken: Vec<String> = profiles.iter().map(|profile| profile.name.clone()).collect();
     taken.extend(open.iter().map(|queue| queue.name().to_owned()));
     for draft in &mut found.drafts {

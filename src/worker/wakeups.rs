@@ -21,9 +21,11 @@ impl Run {
             Err(RecvError::Closed) => return,
         };
         for served in &mut self.served {
-            let Some(own) = served.queue.channel() else { continue };
+            if served.queue.channel().is_none() {
+                continue;
+            }
             if let Some(wake) = &wake {
-                if wake.channel != own {
+                if served.queue.channels().all(|own| wake.channel != own) {
                     continue;
                 }
                 served.stats.counters.wakeups += i64::try_from(wake.count).unwrap_or(i64::MAX);

@@ -1,6 +1,7 @@
 //! `status` recognizes queues in tables that it has never seen, and each number is right or unknown.
 
 use crate::own_table::{MAILS, Own, counts, waits_ten_minutes};
+use crate::support::{DEADLINE, wait_until};
 
 async fn assert_read(sql: &str, expected: &str) -> serde_json::Value {
     let queue = Own::new(sql).await.queue(&[]);
@@ -158,13 +159,23 @@ async fn numbers_for_states_are_read_only_as_far_as_the_rows_explain_them() {
 }
 
 #[tokio::test]
-async fn a_table_without_any_marker_is_a_queue_only_if_it_counts_attempts() {
+async fn a_table_without_any_marker_raises_no_alert_until_it_is_confirmed() {
     let own = Own::new(
         "create table outbox (id serial primary key, payload jsonb not null, created_at timestamptz default now());
-         insert into outbox (payload) values ('1'), ('2');",
+         insert into outbox (payload, created_at) select '1', now() - interval '1 day' from generate_series(1, 3);",
     )
     .await;
-    assert_eq!(own.run(&["status"]).code, 1, "it may be a log that change data capture reads");
-    own.execute("alter table outbox add retries int not null default 0").await;
-    assert_eq!(own.queue(&[])["ready"]["value"], 2);
+    let queue = own.queue(&[]);
+    assert_eq!(queue["ready"]["value"], 3);
+    assert_eq!(queue["diagnosis"]["level"], "unknown", "it may be a log that change data capture reads");
+    assert!(queue["diagnosis"].to_string().contains("no alert until e confirms it"), "{queue}");
+
+    let alerts = |options: &[&str]| {
+        !matches!(own.queue(options)["diagnosis"]["level"].as_str(), Some("ok" | "unknown"))
+    };
+    assert!(alerts(&["--table", "outbox"]));
+    assert!(alerts(&["--profile", &own.profile(&own.ok(&["profile", "suggest", "outbox"]))]));
+    own.execute("delete from outbox where id = 1").await;
+    wait_until("the statistics to show the deleted row", DEADLINE, async || alerts(&[]).then_some(()))
+        .await;
 }

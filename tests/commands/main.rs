@@ -37,6 +37,7 @@ mod job_log;
 mod library_pauses;
 mod library_scene;
 mod library_verdicts;
+mod own_evidence;
 mod own_profiles;
 mod own_table;
 mod partner_tables;

@@ -79,12 +79,16 @@ pub(in crate::diagnosis) fn describe(lease: &Lease, run: &LongRun) -> String {
     let kind = if lease.job_type.is_empty() { "a job" } else { &lease.job_type };
     let limit = age(run.limit.seconds);
     let compared = match run.limit.basis {
+        Basis::Heartbeat => return format!("has sent no heartbeat for {time} (limit {limit}), and is still locked{by}"),
         Basis::Configured => format!("the limit for {kind} is {limit}"),
         Basis::Timeout => format!("its own timeout is {limit}"),
         Basis::OwnPast { usual_s } => format!("{kind} usually takes up to {}", age(usual_s.max(0.1))),
         Basis::OtherJobs => format!("other jobs have ended; without a usual time for {kind}, the limit is {limit}"),
         Basis::NoPast => format!("without a usual time for {kind}, the limit is {limit}"),
     };
+    if run.lacks_heartbeat {
+        return format!("{held} without a heartbeat, and {compared}");
+    }
     let worker = if run.is_worker_alive { "counts as alive" } else { "may be alive" };
     format!("{held}, and {compared}; its worker {worker}")
 }

@@ -124,7 +124,7 @@ impl LibraryBuilder<'_> {
 
     /// Sends one wake-up for each queue in which a job became ready.
     fn wake(&self, action: JobAction) -> String {
-        let channel = self.l.wake_on.clone().or_else(|| self.p.channel.as_deref().map(quote_literal));
+        let channel = self.l.wake_on.clone().or_else(|| self.p.wake_channel_sql());
         // In a library without queue names, each job type may have its own workers.
         let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
         let queue = match is_by_type && self.l.manual_wake_payload().is_none() {

@@ -1,11 +1,12 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
-use super::recognize::{ServerTime, clocks_of, find_channel, name_state_column, settle_clocks};
+use super::recognize::{ChannelFinder, ServerTime, clocks_of, name_state_column, settle_clocks};
 use super::zone::{Choice, WatchedColumn, ZoneWatch};
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{
-    Clock, JOB_ID, Kind, Layout, LayoutSql, Library, NO_TIME, Profile, Role, Shape, UnknownTimes, identity,
+    Clock, Doubt, JOB_ID, Kind, Layout, LayoutSql, Library, NO_TIME, Profile, Role, Shape, UnknownTimes,
+    identity,
 };
 use crate::text::clean;
 
@@ -14,6 +15,7 @@ use crate::text::clean;
 pub(in crate::queue) struct Completed {
     /// Nothing shows that producers use the profile's default channel.
     pub is_channel_assumed: bool,
+    pub doubt: Option<Doubt>,
     /// The table is for any application, and its state column doesn't take the profile's word for ready.
     pub has_other_words: bool,
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
@@ -24,6 +26,7 @@ pub(in crate::queue) struct Completed {
 pub(super) async fn complete(
     session: &Session,
     profile: &mut Profile,
+    channels: &ChannelFinder,
     has_zoneless_times: bool,
 ) -> Result<Completed, Error> {
     let is_simple =
@@ -35,11 +38,18 @@ pub(super) async fn complete(
     };
     let mut shape = None;
     let mut time = ServerTime::default();
-    if needs_shape {
+    if needs_shape || profile.seeks_channel() {
         (shape, time) = tokio::try_join!(
             Shape::of_table(session, &profile.schema, &profile.table),
             ServerTime::read(session)
         )?;
+    }
+    let mut is_channel_assumed = false;
+    if let Some(shape) = &shape
+        && profile.seeks_channel()
+    {
+        is_channel_assumed =
+            !add_channel(session, profile, shape, channels).await? && profile.channel.is_some();
     }
     let zone = find_zone(session, profile, shape.as_ref(), &time).await?;
     if let Some(library) = profile.library.as_deref_mut() {
@@ -47,9 +57,29 @@ pub(super) async fn complete(
         return Ok(Completed { zone, ..Completed::default() });
     }
     match shape.zip(profile.layout.as_deref().cloned()) {
-        Some((shape, layout)) => complete_layout(session, profile, &shape, layout, time).await,
-        None => Ok(Completed::default()),
+        Some((shape, layout)) if needs_shape => Ok(Completed {
+            is_channel_assumed,
+            ..complete_layout(session, profile, &shape, layout, time).await?
+        }),
+        _ => Ok(Completed::default()),
     }
+}
+
+/// Returns whether a channel was found. Until then, `profile.also` has the one that was found earlier.
+async fn add_channel(
+    session: &Session,
+    profile: &mut Profile,
+    shape: &Shape,
+    channels: &ChannelFinder,
+) -> Result<bool, Error> {
+    let earlier = profile.also.pop();
+    let Some(found) = Box::pin(channels.find(session, shape, earlier)).await? else { return Ok(false) };
+    let default = profile.channel.replace(found.name.clone());
+    profile.also.extend(default.filter(|default| *default != found.name));
+    if let Some(layout) = &mut profile.layout {
+        layout.why_channel = Some(found.why.to_owned());
+    }
+    Ok(true)
 }
 
 async fn complete_layout(
@@ -69,13 +99,9 @@ async fn complete_layout(
     }
     if layout.channel_is_default {
         completed.has_other_words = has_other_words(&layout, shape);
-        match find_channel(session, shape).await?.filter(|_| watches) {
-            Some(channel) => {
-                let default = profile.channel.replace(channel.clone());
-                profile.also.extend(default.filter(|default| *default != channel));
-            }
-            None => completed.is_channel_assumed = true,
-        }
+    }
+    if layout.doubt != Some(Doubt::MayKeepRows) || !shape.has_deletes {
+        completed.doubt = layout.doubt;
     }
     if !watches {
         layout.zone.get_or_insert_with(|| time.zone.clone());

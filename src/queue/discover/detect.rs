@@ -53,7 +53,7 @@ pub(crate) async fn find_within(
     before: &[Queue],
     reach: Reach,
 ) -> Result<Found, QueueError> {
-    let profiles = &or_builtin(profiles);
+    let profiles = &with_found_channels(or_builtin(profiles), before);
     let listing = Listing::read(session, profiles, &[]).await?;
     let mut queues = open_listed(session, profiles, &listing, before, &[], reach).await?;
     if queues.is_empty() || chosen_queue(profiles).is_some() {
@@ -121,6 +121,18 @@ fn or_builtin(profiles: &[Profile]) -> Cow<'_, [Profile]> {
         return profiles.into();
     }
     all_builtin().into_iter().map(|profile| Profile { optional: true, ..profile }).collect()
+}
+
+/// A session shows its channel only until its next statement, so a channel that was found once is kept.
+fn with_found_channels<'a>(mut profiles: Cow<'a, [Profile]>, before: &[Queue]) -> Cow<'a, [Profile]> {
+    for queue in before.iter().filter(|queue| !queue.lacks_channel()) {
+        let place =
+            profiles.iter().position(|profile| profile.name == queue.name() && profile.seeks_channel());
+        if let Some((place, channel)) = place.zip(queue.channel()) {
+            profiles.to_mut()[place].also = vec![channel.to_owned()];
+        }
+    }
+    profiles
 }
 
 /// Opens the listed queues, or `only` those with these names.

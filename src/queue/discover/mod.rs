@@ -6,6 +6,7 @@ mod check_plans;
 mod claim_index;
 mod complete;
 mod detect;
+mod last_change;
 mod listing;
 mod open;
 mod partner;
@@ -25,6 +26,6 @@ pub(crate) use detect::{
 pub(crate) use listing::Listing;
 pub use open::{Problem, QueueError};
 pub use recognize::read_table_shape;
-pub(crate) use recognize::{Candidates, Draft, find_mistakes};
+pub(crate) use recognize::{Candidates, ChannelSigns, Draft, find_mistakes};
 pub(crate) use releases::{release_warnings, unsupported_releases};
 pub(crate) use zone::{LeaseDoubt, SECOND_LOOK};

@@ -9,10 +9,11 @@ use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
 use super::complete::complete;
+use super::last_change::use_last_change;
 use super::listing::find_library_table;
 use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
-use super::recognize::Draft;
+use super::recognize::{ChannelFinder, Draft};
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
 use crate::queue::observe::{look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
@@ -223,13 +224,20 @@ struct Batch {
     relations: Vec<String>,
     extras: OnceCell<Extras>,
     partners: PartnerFinder,
+    channels: ChannelFinder,
     is_one_of_many: bool,
 }
 
 impl Batch {
     fn new(profiles: &[Profile], is_one_of_many: bool) -> Self {
         let relations = profiles.iter().map(Profile::relation).collect();
-        Self { relations, extras: OnceCell::new(), partners: PartnerFinder::default(), is_one_of_many }
+        Self {
+            relations,
+            extras: OnceCell::new(),
+            partners: PartnerFinder::default(),
+            channels: ChannelFinder::beside(profiles),
+            is_one_of_many,
+        }
     }
 }
 
@@ -283,7 +291,8 @@ impl Queue {
         }
         let has_zoneless_times =
             table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
-        let completed = Box::pin(complete(session, &mut profile, has_zoneless_times)).await?;
+        let completed =
+            Box::pin(complete(session, &mut profile, &batch.channels, has_zoneless_times)).await?;
         if let Some(library) = &mut profile.library {
             let met = match met {
                 Some(met) => met,
@@ -294,7 +303,7 @@ impl Queue {
             pauses = pauses.and(library.pauses.clone());
         }
         let types = table.types(&profile, extras);
-        let (library, missing) = match profile.library.clone() {
+        let (mut library, missing) = match profile.library.clone() {
             None => (plain_library(&profile, &types, &table.shape), MissingFigures::of_plain(&profile)),
             Some(library) => {
                 if let Some(channels) = &library.channels_sql {
@@ -309,6 +318,7 @@ impl Queue {
                 (*library, missing)
             }
         };
+        Box::pin(use_last_change(session, &profile, &types, &mut library)).await?;
         let mut index_schema = None;
         if let Some(lookup) = &library.index_schema {
             index_schema = Box::pin(look_up(session, lookup)).await?;
@@ -382,6 +392,9 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
         }
     };
     profile.name = named.name;
+    if profile.seeks_channel() {
+        profile.also = named.also;
+    }
     if let Some(zone) = zone {
         profile.configure_zone(&zone);
     }

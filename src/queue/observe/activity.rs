@@ -44,6 +44,8 @@ impl Queue {
                 rescue
             }),
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
+            has_job_heartbeats: library.job.heartbeat_at.is_some(),
+            doubt: self.inner.completed.doubt.map(|doubt| doubt.reason().to_owned()),
             lacks_lease_ends: library.lease.until == NO_TIME,
             lease_assumption: self.profile().lease_assumption(),
             lacks_due_times: self.lacks_due_times(),

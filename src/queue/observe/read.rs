@@ -160,6 +160,7 @@ pub(in crate::queue) fn lease(row: &Row, counting: Counting) -> Result<Lease, Er
                 .field::<Option<f64>>(11)?
                 .filter(|seconds| seconds.is_finite() && *seconds > 0.0),
             has_lost_lock: row.field::<Option<bool>>(12)? == Some(true),
+            heartbeat_at: row.field(13)?,
             ..RunClues::default()
         },
     })

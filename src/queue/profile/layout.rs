@@ -85,6 +85,17 @@ pub struct Layout {
     /// Whether the channel is only a convention, which this table may not follow.
     #[serde(default)]
     pub(in crate::queue) channel_is_default: bool,
+    /// Whether producers send no NOTIFY, so that pgwake doesn't look for a channel.
+    #[serde(default)]
+    pub(in crate::queue) no_channel: bool,
+    /// The evidence, if a channel was found when the queue was opened.
+    #[serde(skip)]
+    pub(in crate::queue) why_channel: Option<String>,
+    /// Whether finished rows are deleted, so that the table needs no marker.
+    #[serde(default)]
+    pub(in crate::queue) every_row_waits: bool,
+    #[serde(skip)]
+    pub(in crate::queue) doubt: Option<Doubt>,
     /// With this key, pgwake's workers can claim the jobs.
     pub(in crate::queue) fencing: Option<Fencing>,
     pub(in crate::queue) attempts_count: Option<AttemptsCount>,
@@ -121,6 +132,24 @@ pub struct Layout {
     /// With `is_only_a_name`: the built-in profiles, with the user's settings for them.
     #[serde(skip)]
     pub(in crate::queue) builtin: Vec<Profile>,
+}
+
+/// Why a table that pgwake has opened by itself raises no alert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Doubt {
+    /// No column marks finished rows, and none is known to have been deleted.
+    MayKeepRows,
+    /// Another table is clearly more likely to be the queue.
+    Outranked,
+}
+
+impl Doubt {
+    pub(in crate::queue) fn reason(self) -> &'static str {
+        match self {
+            Self::MayKeepRows => "it may be a log, since no row is known to have been deleted",
+            Self::Outranked => "another table looks more like the queue",
+        }
+    }
 }
 
 /// SQL for what words and marker columns can't say.
@@ -270,6 +299,8 @@ impl Layout {
             one("schema", self.schema.as_deref()),
             one("table", Some(&self.table)),
             one("channel", self.channel.as_deref()),
+            ("no_channel".to_owned(), self.no_channel.then(|| "true".to_owned())),
+            ("every_row_waits".to_owned(), self.every_row_waits.then(|| "true".to_owned())),
             one("fencing", fencing),
             one("attempts_count", count),
             one("late_result", self.late_result.as_deref()),

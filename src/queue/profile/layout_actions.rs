@@ -13,7 +13,8 @@ use crate::text::{clean, quote_ident, quote_literal};
 /// Upper bound for raising `max_attempts`, just below the maximum of a smallint.
 pub(in crate::queue) const MAX_ATTEMPTS: i64 = 32_000;
 
-const LEASE: [Role; 4] = [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken];
+const LEASE: [Role; 5] =
+    [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken, Role::HeartbeatAt];
 const ENDS: [Role; 4] = [Role::FailedAt, Role::CancelledAt, Role::FinishedAt, Role::DoneAt];
 
 struct Assignment<'a> {
@@ -79,10 +80,11 @@ impl<'a> Update<'a> {
     }
 
     /// In an application's table, the effect names every column that changes. `refusal` applies if none does.
-    fn into_action(self, effect: &str, refusal: &str) -> ActionSql {
+    fn into_action(mut self, effect: &str, refusal: &str) -> ActionSql {
         if self.assignments.is_empty() {
             return refuse(refusal);
         }
+        self.mark(Role::UpdatedAt);
         let (mut set, mut names) = (Vec::new(), Vec::new());
         for Assignment { column, value } in &self.assignments {
             set.push(format!("{} = {value}", quote_ident(&column.name)));

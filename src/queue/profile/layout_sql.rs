@@ -291,7 +291,7 @@ impl<'a> LayoutSql<'a> {
         })
     }
 
-    fn time(self, role: Role) -> Option<String> {
+    pub(in crate::queue) fn time(self, role: Role) -> Option<String> {
         self.time_of(self.column(role)?).ok()
     }
 
@@ -342,7 +342,8 @@ impl<'a> LayoutSql<'a> {
             expiries: whole(Role::Expiries),
             created_at: self.time(Role::CreatedAt),
             started_at: self.time(Role::StartedAt).or_else(|| self.time(Role::LockedAt)),
-            updated_at: self.last_change(),
+            updated_at: self.time(Role::UpdatedAt),
+            heartbeat_at: self.time(Role::HeartbeatAt),
             finished_at: match ends.as_slice() {
                 [] | [_] => ends.first().cloned(),
                 all => Some(format!("coalesce({})", all.join(", "))),
@@ -352,11 +353,6 @@ impl<'a> LayoutSql<'a> {
             key: sql(Role::Key),
             ..JobSql::default()
         }
-    }
-
-    fn last_change(self) -> Option<String> {
-        let column = self.shape.column("updated_at").or_else(|| self.shape.column("updatedAt"));
-        self.time_of(column.filter(|column| column.kind.is_time())?).ok()
     }
 
     fn lease(self) -> LeaseSql {

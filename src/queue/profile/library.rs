@@ -175,6 +175,11 @@ pub struct JobSql {
     pub started_at: Option<String>,
     /// When the row last changed. Without `started_at`, it's a hint at the start of a run.
     pub updated_at: Option<String>,
+    /// The last sign of life that a worker wrote into the row of a running job.
+    pub heartbeat_at: Option<String>,
+    /// Without `started_at`: the start of a job, but only while it's running.
+    #[serde(skip)]
+    pub running_since: Option<String>,
     /// Seconds that this job may run; null if it has no limit of its own.
     pub timeout: Option<String>,
     /// Whether a running job's worker would hold a lock in the database, and nobody does.
@@ -373,6 +378,8 @@ impl Library {
         (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
         job.has_lost_lock = None;
+        job.updated_at = None;
+        job.heartbeat_at = None;
         self.history.clear();
         // Both judge workers by their heartbeats.
         self.workers = None;

@@ -30,7 +30,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::model::{Fencing, JobState};
-use crate::text::{clean, sql_name, time_text};
+use crate::text::{clean, quote_literal, sql_name, time_text};
 
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
@@ -42,7 +42,7 @@ pub use expr::MAX_EXPIRIES;
 pub use layout::AttemptsCount;
 #[doc(hidden)]
 pub use layout::Layout;
-pub(in crate::queue) use layout::{Clock, Conditions, Role, STATES, UNITS};
+pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS};
 pub(in crate::queue) use layout_actions::MAX_ATTEMPTS;
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 #[doc(hidden)]
@@ -153,6 +153,33 @@ impl Profile {
 
     pub(crate) fn is_guessed(&self) -> bool {
         self.layout.as_ref().is_some_and(|layout| layout.is_guessed)
+    }
+
+    /// Whether this is an application's table, and the profile leaves its channel to the evidence.
+    pub(crate) fn seeks_channel(&self) -> bool {
+        if self.schema == "pgwake" {
+            return false;
+        }
+        match (&self.layout, &self.library) {
+            (Some(layout), _) => {
+                !layout.no_channel && (self.channel.is_none() || layout.channel_is_default)
+            }
+            (None, Some(library)) => {
+                library.is_of_application() && self.channel.is_none() && library.channels_sql.is_none()
+            }
+            (None, None) => false,
+        }
+    }
+
+    /// The argument for `pg_notify`. Beside a channel that was found, workers may still listen on the default one.
+    pub(in crate::queue) fn wake_channel_sql(&self) -> Option<String> {
+        let channel = quote_literal(self.channel.as_deref()?);
+        match self.also.first() {
+            Some(default) if self.layout.is_some() => {
+                Some(format!("unnest(array[{channel}, {}])", quote_literal(default)))
+            }
+            _ => Some(channel),
+        }
     }
 
     /// Schema and table as a person would type them.

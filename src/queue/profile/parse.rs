@@ -187,11 +187,18 @@ impl Layout {
         if let Some(role) = Role::ALL.iter().find(|role| !may_be_many(role) && self.all(**role).len() > 1) {
             return Some(format!("columns.{}: must be one column, not a list", role.key()));
         }
-        let is_marked = [Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil, Role::RunAt];
+        let is_marked = [
+            Role::DoneAt,
+            Role::FinishedAt,
+            Role::LockedAt,
+            Role::LockedUntil,
+            Role::LockedBy,
+            Role::RunAt,
+        ];
         let has_words = self.has(Role::Status) || !self.states.is_empty();
         let says_what_waits = match has_words {
             true => !self.words(JobState::Ready).is_empty(),
-            false => is_marked.iter().any(|role| self.has(*role)),
+            false => self.every_row_waits || is_marked.iter().any(|role| self.has(*role)),
         };
         if !says_what_waits {
             return Some(

@@ -45,6 +45,8 @@ pub(crate) struct Shape {
     /// An estimate.
     pub rows: f64,
     pub may_read: bool,
+    /// Whether the server's statistics count a deleted row.
+    pub has_deletes: bool,
     /// The primary key, or else the smallest unique one.
     pub key: Vec<String>,
     /// Whether Prisma or Rails manages the schema. Both write times in UTC.

@@ -8,7 +8,7 @@ mod plain;
 mod statements;
 mod template;
 
-use super::profile::{Clock, LayoutSql, Library, Profile, Shape};
+use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape};
 use crate::text::quote_literal;
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
@@ -37,11 +37,22 @@ pub(super) struct Types {
 /// Describes a plain table in SQL.
 pub(super) fn plain_library(p: &Profile, types: &Types, shape: &Shape) -> Library {
     let mut library = Builder { p, types }.as_library();
-    let layout = p.plain_layout();
+    let mut layout = p.plain_layout();
+    for role in [Role::HeartbeatAt, Role::UpdatedAt] {
+        let column = p.layout.as_ref().and_then(|stated| shape.column(stated.column(role)?));
+        if let Some(column) = column
+            && column.kind.is_time()
+        {
+            layout.add(role, &column.name);
+        }
+    }
     // A table with any other clock doesn't stay plain when its queue is opened.
     let times = layout.roles().filter(|(role, _)| role.is_time());
     let clocks = times.map(|(_, name)| (name.to_owned(), Clock::Native)).collect();
-    LayoutSql { layout: &layout, shape, clocks: &clocks }.add_actions(&mut library);
+    let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
+    library.job.updated_at = sql.time(Role::UpdatedAt);
+    library.job.heartbeat_at = sql.time(Role::HeartbeatAt);
+    sql.add_actions(&mut library);
     library
 }
 

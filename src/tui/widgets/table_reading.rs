@@ -143,9 +143,10 @@ fn question_rows(ui: Ui<'_>, question: &Question, answer: &Answer, cells: usize)
     rows.push(Vec::new());
     for (at, choice) in question.choices.iter().enumerate() {
         let is_chosen = at == answer.choice && answer.typed.is_empty();
+        let digit = if at < 9 { format!("{} ", at + 1) } else { "  ".to_owned() };
         rows.push(vec![
             ui.piece(if is_chosen { "▶ " } else { "  " }, Role::Accent),
-            ui.piece(if question.takes_text { String::new() } else { format!("{} ", at + 1) }, Role::Key),
+            ui.piece(if question.takes_text { String::new() } else { digit }, Role::Key),
             ui.piece(choice, if is_chosen { Role::Selection } else { Role::Text }),
         ]);
     }

@@ -1,12 +1,15 @@
-//! Finds a table's wake-up channel, in its triggers and in the last statements of the sessions.
+//! Reads the channels that are named in triggers, and in the last statements of the sessions.
 
 use std::collections::BTreeSet;
+
+use tokio_postgres::types::Json;
 
 use super::names::fits;
 use crate::postgres::{Error, Fields, Session, raw_text};
 use crate::queue::profile::{Code, Shape, literals, squash};
 use crate::text::{channel_after, channel_problem, without_line_comments};
 
+const TRIGGERS: &str = include_str!("channel_triggers.sql");
 const STATEMENTS: &str = r"
 select distinct {query} from pg_stat_activity
 where datname = current_database() and pid <> pg_backend_pid()
@@ -44,6 +47,17 @@ impl Statements {
         self.about(table).any(|sql| fits(sql, "skiplocked"))
     }
 
+    /// The channels that are notified by statements about this table.
+    pub(super) fn notified_with(&self, table: &str) -> Vec<String> {
+        self.about(table).flat_map(|sql| notified_in(sql)).collect()
+    }
+
+    /// The channels that are notified by statements about no table.
+    pub(super) fn notified_alone(&self) -> Vec<String> {
+        let alone = self.0.iter().filter(|sql| fits(sql, "^notify ^selectpgnotify+!from"));
+        alone.flat_map(|sql| notified_in(sql)).collect()
+    }
+
     /// The channels on which sessions listen.
     pub(super) fn listened_to(&self) -> BTreeSet<String> {
         let each = self.0.iter().flat_map(|sql| sql.split(';'));
@@ -52,36 +66,58 @@ impl Statements {
     }
 }
 
-/// The channel and the evidence for it. `is_alone` says that the database has no other queue that it could belong to.
-pub(super) fn find(
-    shape: &Shape,
-    statements: &Statements,
-    is_alone: bool,
-) -> Option<(String, &'static str)> {
-    if let Some(channel) = shape.code.iter().find_map(|code| notified_by(code, &shape.table)) {
-        return Some((channel, "new rows notify it"));
-    }
-    let of_sessions =
-        statements.about(&shape.table).map(|sql| Code { text: sql.clone(), ..Code::default() });
-    if let Some(channel) = of_sessions.filter_map(|code| notified_by(&code, &shape.table)).next() {
-        return Some((channel, "a session notifies it"));
-    }
-    let listened = statements.listened_to();
-    let table = squash(&shape.table);
-    let is_named = |channel: &&String| squash(channel).contains(table.trim_end_matches('s'));
-    // Sessions also listen for other things, such as PostgREST for changes of the schema.
-    let is_for_work =
-        |channel: &&String| is_alone && !fits(channel, "pgrst cache invalid cable schema config ddl");
-    let named: Vec<&String> = listened.iter().filter(is_named).collect();
-    let likely = if named.is_empty() { listened.iter().filter(is_for_work).collect() } else { named };
-    match likely.as_slice() {
-        [only] => Some(((*only).clone(), "a session listens on it")),
-        _ => None,
+/// A channel that belongs to a table.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TableChannel {
+    pub relation: String,
+    pub channel: String,
+}
+
+impl TableChannel {
+    /// Reads the channels that the triggers of all tables notify. `None` if that fails.
+    pub(super) async fn read_triggers(session: &Session) -> Result<Option<Vec<Self>>, Error> {
+        let rows = match session.query_catalog(TRIGGERS, &[]).await {
+            Ok(rows) => rows,
+            Err(e) if e.is_session_lost() => return Err(e),
+            Err(_) => return Ok(None),
+        };
+        let mut all = Vec::new();
+        for row in rows {
+            let Json::<Shape>(shape) = row.field(0)?;
+            for channel in shape.code.iter().flat_map(|code| notified_by(code, &shape.table)) {
+                all.push(Self { relation: shape.relation(), channel });
+            }
+        }
+        Ok(Some(all))
     }
 }
 
-/// The channel of the first `pg_notify` or NOTIFY, unless the code computes it.
-fn notified_by(code: &Code, table: &str) -> Option<String> {
+/// The channels that triggers and sessions have shown so far.
+#[derive(Default)]
+pub(crate) struct ChannelSigns {
+    of_triggers: BTreeSet<TableChannel>,
+    of_sessions: BTreeSet<String>,
+}
+
+impl ChannelSigns {
+    /// Returns whether any is new.
+    pub(crate) async fn add_current(&mut self, session: &Session) -> Result<bool, Error> {
+        let (triggers, statements) =
+            tokio::try_join!(TableChannel::read_triggers(session), Statements::read(session))?;
+        let before = self.of_triggers.len() + self.of_sessions.len();
+        self.of_triggers.extend(triggers.unwrap_or_default());
+        self.of_sessions.extend(statements.listened_to());
+        self.of_sessions.extend(statements.0.iter().flat_map(|sql| notified_in(sql)));
+        Ok(self.of_triggers.len() + self.of_sessions.len() > before)
+    }
+}
+
+fn notified_in(statement: &str) -> Vec<String> {
+    notified_by(&Code { text: statement.to_owned(), ..Code::default() }, "")
+}
+
+/// The channel of each `pg_notify` or NOTIFY, unless the code computes it.
+pub(super) fn notified_by(code: &Code, table: &str) -> Vec<String> {
     let text = without_line_comments(&code.text);
     let channels = text.to_ascii_lowercase().match_indices("notify").map(|(at, _)| at).collect::<Vec<_>>();
     let at_place = |at: usize| {
@@ -100,7 +136,7 @@ fn notified_by(code: &Code, table: &str) -> Option<String> {
             _ => None,
         }
     };
-    channels.into_iter().filter_map(at_place).find(|name| channel_problem(name).is_none())
+    channels.into_iter().filter_map(at_place).filter(|name| channel_problem(name).is_none()).collect()
 }
 
 #[cfg(test)]
@@ -121,7 +157,7 @@ mod tests {
             let call =
                 "CREATE TRIGGER t AFTER INSERT ON mails EXECUTE FUNCTION f('from_argument')".to_owned();
             let found = notified_by(&Code { text: text.to_owned(), call }, "mails");
-            assert_eq!(found.as_deref(), expected, "{text}");
+            assert_eq!(found.first().map(String::as_str), expected, "{text}");
         }
     }
 }

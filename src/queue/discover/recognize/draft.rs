@@ -1,14 +1,14 @@
 //! A table and how pgwake reads it. A person can correct that, and save it as a profile.
 
-use super::channel::{self, Statements};
+use super::channel::Statements;
 use super::guess::{self, Reading, choose_fencing};
-use super::sample::{Sample, ServerTime};
+use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
 use super::{clocks, names};
 use crate::model::JobState;
 use crate::postgres::{Error, Session};
-use crate::queue::profile::{Clock, Clocks, Column, Kind, Layout, Profile, Role, Shape};
+use crate::queue::profile::{Clock, Clocks, Column, Doubt, Kind, Layout, Profile, Role, Shape};
 use crate::text::{clean, sql_name};
 
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub(crate) struct Draft {
     pub(super) time: ServerTime,
     /// The channels on which sessions listen.
     pub(super) listened: Vec<String>,
-    pub(super) why_channel: &'static str,
+    pub(super) groups: Vec<Group>,
     points: i32,
     doubt: Option<&'static str>,
 }
@@ -40,7 +40,10 @@ impl Draft {
         );
         let (points, doubt) = (score.points, score.doubt);
         let listened = statements.listened_to().into_iter().collect();
-        Ok(Self { shape, reading, time: sample.time, listened, why_channel: "", points, doubt })
+        let mut draft =
+            Self { shape, reading, time: sample.time, listened, groups: sample.groups, points, doubt };
+        draft.reading.layout.every_row_waits = draft.deletes_done_rows();
+        Ok(draft)
     }
 
     /// The draft of a profile that names columns.
@@ -61,13 +64,33 @@ impl Draft {
         }
         reading.list_usual_words();
         let listened = Statements::read(session).await?.listened_to().into_iter().collect();
-        Ok(Self { shape, reading, time: sample.time, listened, why_channel: "", points: SURE, doubt: None })
+        Ok(Self {
+            shape,
+            reading,
+            time: sample.time,
+            listened,
+            groups: sample.groups,
+            points: SURE,
+            doubt: None,
+        })
     }
 
-    pub(super) fn find_channel(&mut self, statements: &Statements, is_alone: bool) {
-        if let Some((name, why)) = channel::find(&self.shape, statements, is_alone) {
-            (self.reading.layout.channel, self.why_channel) = (Some(name), why);
+    /// Settles whether the table may raise alerts when pgwake opens it by itself. `best` are the most points of any table.
+    pub(super) fn weigh_doubt(&mut self, best: i32) {
+        /// A table with fewer points than this only just counts as a queue.
+        const CERTAIN: i32 = SURE + 2;
+        const CLEAR_LEAD: i32 = 3;
+        let layout = &mut self.reading.layout;
+        if layout.every_row_waits {
+            layout.doubt = (!self.shape.has_deletes).then_some(Doubt::MayKeepRows);
+        } else if self.points < CERTAIN && best >= self.points + CLEAR_LEAD {
+            layout.doubt = Some(Doubt::Outranked);
         }
+    }
+
+    /// Why the queue raises no alert until a person has saved or named it.
+    pub(crate) fn is_doubtful(&self) -> Option<&'static str> {
+        self.layout().doubt.map(Doubt::reason)
     }
 
     pub(in crate::queue) fn layout(&self) -> &Layout {
@@ -112,7 +135,6 @@ impl Draft {
     pub(crate) fn keep_reasons(&mut self, earlier: &Self) {
         self.reading.why_word.extend(earlier.reading.why_word.clone());
         self.reading.why_clock.extend(earlier.reading.why_clock.clone());
-        self.why_channel = earlier.why_channel;
     }
 
     /// Names the queue after its table, and adds to that until no other queue or profile has the name.
@@ -142,20 +164,42 @@ impl Draft {
         if layout.has(Role::Status) {
             return layout.words(JobState::Ready).is_empty().then_some("no state is known to mean ready");
         }
-        let markers = [Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil, Role::LockedBy];
-        let is_marked = markers.iter().any(|role| layout.has(*role)) || self.has_due_column();
-        (!is_marked && !self.deletes_done_rows()).then_some("no column says whether a row waits")
+        (!self.has_marker() && !layout.every_row_waits).then_some("no column says whether a row waits")
     }
 
-    /// A queue that counts attempts, and has no column for their result, keeps only the rows that wait.
-    fn deletes_done_rows(&self) -> bool {
-        let may_be_result = |column: &Column| {
+    /// Whether a column says which rows wait.
+    pub(super) fn has_marker(&self) -> bool {
+        let markers = [
+            Role::Status,
+            Role::DoneAt,
+            Role::FinishedAt,
+            Role::LockedAt,
+            Role::LockedUntil,
+            Role::LockedBy,
+        ];
+        markers.iter().any(|role| self.layout().has(*role)) || self.has_due_column()
+    }
+
+    /// The columns without a role that could mark finished rows.
+    pub(super) fn possible_markers(&self) -> impl Iterator<Item = &Column> {
+        self.shape.columns.iter().filter(|column| {
             let is_unused = self.layout().roles().all(|(_, name)| name != column.name);
-            is_unused && !names::is_aside(&column.name) && (column.kind == Kind::Bool || !column.not_null)
-        };
-        score::is_queue_by_name(&self.shape.table)
-            && [Role::Attempts, Role::RunAt].iter().all(|role| self.layout().has(*role))
-            && !self.shape.columns.iter().any(may_be_result)
+            let is_event = names::may_hold_times(column)
+                && names::starts_unset(column)
+                && !names::is_expiry(&column.name);
+            is_unused && !names::is_aside(&column.name) && (column.kind == Kind::Bool || is_event)
+        })
+    }
+
+    /// A table that's named like a queue, and has no column for a result, keeps only the rows that wait.
+    fn deletes_done_rows(&self) -> bool {
+        let table = &self.shape.table;
+        let is_result =
+            |column: &Column| names::fits(&column.name, "result response outcome status ^state$");
+        (score::is_queue_by_name(table) || names::fits(table, "outbox ^queue queueitem queueentr ^pending"))
+            && !self.has_marker()
+            && self.possible_markers().next().is_none()
+            && !self.shape.columns.iter().any(is_result)
     }
 
     fn has_due_column(&self) -> bool {
@@ -177,7 +221,7 @@ impl Draft {
     }
 
     /// Makes a change that a person asked for. It counts as a guess until it's saved.
-    pub(super) fn change(&mut self, change: impl FnOnce(&mut Layout)) {
+    pub(super) fn amend(&mut self, change: impl FnOnce(&mut Layout)) {
         let layout = &mut self.reading.layout;
         change(layout);
         let keeps_fencing = layout.fencing.is_some() && !layout.has(Role::LockedUntil);
@@ -205,7 +249,7 @@ impl Draft {
                 "If such jobs are over, call this key done or failed. If they still wait, remove it."
                     .into(),
             ),
-            None if key == "channel" && layout.channel.is_none() => {
+            None if key == "channel" && layout.channel.is_none() && !layout.no_channel => {
                 Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())
             }
             None if key == "usual_words" && !layout.usual_words.is_empty() => Some(

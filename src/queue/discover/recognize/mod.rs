@@ -3,7 +3,9 @@
 //! `names` gives roles to columns, and `sample` reads rows. From those, `guess` makes a layout, with `states` for the
 //! words and `clocks` for the times. `score` says whether the table is a queue at all. These rules do no I/O.
 
+mod answers;
 mod channel;
+mod channel_finder;
 mod clocks;
 mod draft;
 mod guess;
@@ -24,7 +26,9 @@ use tokio::try_join;
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Layout, Profile, Shape};
 use crate::text::{clean, sql_name};
+pub(crate) use channel::ChannelSigns;
 use channel::Statements;
+pub(in crate::queue) use channel_finder::ChannelFinder;
 pub(crate) use draft::Draft;
 pub(in crate::queue) use draft::{clocks_of, name_state_column};
 pub(crate) use mistakes::find_mistakes;
@@ -47,12 +51,10 @@ pub(crate) struct Candidates {
 }
 
 impl Candidates {
-    /// Looks at all tables except those that `is_known` accepts, by schema and name. `is_alone` says that the database
-    /// has no known queue.
+    /// Looks at all tables except those that `is_known` accepts, by schema and name.
     pub(crate) async fn find(
         session: &Session,
         is_known: &(dyn Fn(&str, &str) -> bool + Sync),
-        is_alone: bool,
     ) -> Result<Self, Error> {
         let listed = Shape::list_likely(session, score::TELLING_TABLES, names::TELLING_COLUMNS, MAX_LISTED);
         let (listed, statements) = try_join!(listed, Statements::read(session))?;
@@ -86,8 +88,11 @@ impl Candidates {
             }
         }
         found.drafts.sort_by_key(|draft| (draft.doubt().is_some(), std::cmp::Reverse(draft.points())));
-        let is_alone = is_alone && found.sure().count() <= 1;
-        found.drafts.iter_mut().for_each(|draft| draft.find_channel(&statements, is_alone));
+        let best = found.sure().map(Draft::points).max().unwrap_or(0);
+        for draft in &mut found.drafts {
+            draft.weigh_doubt(best);
+        }
+        found.drafts.sort_by_key(|draft| (draft.doubt().is_some(), draft.is_doubtful().is_some()));
         Ok(found)
     }
 
@@ -103,7 +108,6 @@ impl Draft {
         let (shape, statements) = try_join!(Shape::find(session, name), Statements::read(session))?;
         let Some(shape) = shape else { return Ok(None) };
         let mut draft = Self::guess(session, shape, &statements).await?;
-        draft.find_channel(&statements, false);
         draft.choose_name(&|name| crate::queue::profile::BUILTIN.iter().any(|(known, _)| *known == name));
         Ok(Some(draft))
     }
@@ -113,14 +117,12 @@ impl Draft {
         let Some(layout) = profile.layout.as_deref() else { return Ok(None) };
         let Some(shape) = Shape::find(session, &profile.relation()).await? else { return Ok(None) };
         let (name, schema) = (Some(profile.name.clone()), Some(profile.schema.clone()));
-        let layout = Layout { name, schema, table: profile.table.clone(), ..layout.clone() };
+        let mut layout = Layout { name, schema, table: profile.table.clone(), ..layout.clone() };
+        if layout.why_channel.is_some() {
+            layout.channel.clone_from(&profile.channel);
+        }
         Self::of_layout(session, shape, &layout).await.map(Some)
     }
-}
-
-/// The channel that the table's triggers or the sessions show.
-pub(super) async fn find_channel(session: &Session, shape: &Shape) -> Result<Option<String>, Error> {
-    Ok(channel::find(shape, &Statements::read(session).await?, false).map(|(name, _)| name))
 }
 
 /// Adds to `[times]` what the rows show about the columns that it doesn't name.

@@ -26,6 +26,8 @@ const END: &str = "until expir timeout deadline till$ end$ endsat$ endat$";
 /// A time that says nothing about the state of a job.
 const ASIDE: &str =
     "updat modif chang heartbeat prev ^first ^latest+!attempt ^last+!lock+!attempt+!tried+!start+!claim";
+const HEARTBEAT: &str = "heartbeat ^lastbeat ^beatat keepalive aliveat lastalive ^lastping ^pingedat";
+const UPDATED: &str = "^stat+chang ^stat+updat ^updat ^modif ^lastupdat ^lastmodif ^changed ^date+updat ^date+modif ^time+updat";
 const EXPIRY: &str = "expir deadline ttl valid keep retain purge timeout";
 const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+!executed executiontime processat \
                    processafter retry+!last ^due+!date visible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
@@ -198,6 +200,10 @@ impl<'a> Roles<'a> {
         let is_event = |c: &Column| is_time(c) && !is_expiry(&c.name) && !is_lease_end(&c.name);
         let is_marker = |c: &Column| is_event(c) && !fits(&c.name, "^next schedul") && starts_unset(c);
         let has_status = self.layout.has(Role::Status);
+        self.take(Role::HeartbeatAt, HEARTBEAT, |c| {
+            may_hold_times(c) && !fits(&c.name, END) && !fits(&c.name, DUE)
+        });
+        self.take(Role::UpdatedAt, UPDATED, may_hold_times);
         self.take(Role::LockedUntil, LEASE, |c| is_time(c) && is_lease_end(&c.name));
         let due: Vec<&Column> = self.free().filter(|c| is_event(c) && fits(&c.name, DUE)).collect();
         due.iter().for_each(|column| self.layout.add(Role::RunAt, &column.name));

@@ -1,29 +1,12 @@
-//! Says line by line how a table is read, and takes a person's answers about it.
+//! Says line by line how a table is read, and what a person can be asked about it.
 
+use std::cmp::Reverse;
+
+use super::answers::{ANSWERED, Topic};
 use super::draft::Draft;
-use crate::model::{Counted, JobState, Question, ReadingLine};
-use crate::queue::profile::{
-    Basis, Clock, Column, Conditions, Kind, LayoutSql, Role, Rule, STATES, UNITS, usual_state,
-};
-use crate::text::{channel_problem, clean, quote_ident, sql_name};
-
-const UNCLEAR: &str = "leave it unclear";
-const FAILED_FOR_GOOD: &str = "they have failed for good";
-const DONE: &str = "they are done";
-const WAITING: &str = "they wait for a worker";
-const NO_CHANNEL: &str = "there is none";
-
-/// What a line asks about.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Topic {
-    Word(String),
-    /// The word for a state that has none.
-    Wordless(JobState),
-    /// Rows that look as if they wait.
-    Dropouts,
-    Clock(String),
-    Channel,
-}
+use crate::model::{Counted, JobState, ReadingLine};
+use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES};
+use crate::text::{clean, quote_ident, sql_name};
 
 struct Line {
     shown: ReadingLine,
@@ -70,7 +53,7 @@ impl Draft {
         for (name, clock) in &clocks {
             let topic = Topic::Clock(name.clone());
             match (clock, self.layout().times.get(name)) {
-                (Clock::Unknown, _) => lines.push(unclear(&format!("the times in {name}"), "", topic)),
+                (Clock::Unknown, _) => {}
                 (_, Some(how)) if self.layout().all(Role::RunAt).contains(name) => {
                     let why = self.reading.why_clock.get(name).unwrap_or(&"");
                     lines.push(line("times", &format!("{name} is in {how}"), why, Some(topic)));
@@ -79,7 +62,12 @@ impl Draft {
             }
         }
         lines.push(match &self.layout().channel {
-            Some(name) => line("channel", name, self.why_channel, Some(Topic::Channel)),
+            Some(name) => line(
+                "channel",
+                name,
+                self.layout().why_channel.as_deref().unwrap_or_default(),
+                Some(Topic::Channel),
+            ),
             None => line("channel", "none is known, so wake-ups aren't counted", "", Some(Topic::Channel)),
         });
         lines
@@ -111,6 +99,9 @@ impl Draft {
                     line(state.word(), "any usual word for it", "no row has one", wordless.clone())
                 }
                 Basis::Column(_) => line(state.word(), &text, "", wordless.clone()),
+                Basis::Rest if self.layout().every_row_waits => {
+                    line(state.word(), &text, "finished rows get deleted", Some(Topic::Marker))
+                }
                 Basis::Word(_) | Basis::Rest => line(state.word(), &text, "", None),
             }
         };
@@ -141,7 +132,31 @@ impl Draft {
         if let Some(condition) = &sql.layout.conditions.unclear {
             lines.push(unclear(&self.readable(condition), "they may be over", Topic::Dropouts));
         }
+        if !self.has_marker() && !layout.every_row_waits {
+            lines.push(unclear("no column is known to mark finished rows", "", Topic::Marker));
+        }
+        for (name, _) in sql.clocks.iter().filter(|(_, clock)| **clock == Clock::Unknown) {
+            lines.push(unclear(&format!("the times in {name}"), "", Topic::Clock(name.clone())));
+        }
+        lines.sort_by_cached_key(|line| Reverse(line.topic.as_ref().map(|topic| self.usefulness(topic))));
         lines
+    }
+
+    /// How much an answer would settle. Which jobs wait matters most.
+    fn usefulness(&self, topic: &Topic) -> u8 {
+        match topic {
+            Topic::Word(word) if self.reading.why_word.get(word) == Some(&ANSWERED) => 0,
+            Topic::Word(word) => match self.likely_state(word) {
+                Some(JobState::Ready) if self.lack().is_some() => 7,
+                _ if self.groups_of(word).next().is_none() => 1,
+                Some(JobState::Ready | JobState::Running | JobState::Failed) => 4,
+                _ => 3,
+            },
+            Topic::Marker => 7,
+            Topic::Clock(name) if self.layout().all(Role::RunAt).contains(name) => 6,
+            Topic::Dropouts => 5,
+            _ => 2,
+        }
     }
 
     /// A condition without the quotes and prefixes that a person wouldn't write.
@@ -153,81 +168,9 @@ impl Draft {
         if text == "true" { "every row".to_owned() } else { text }
     }
 
-    fn question(&self, topic: &Topic) -> Question {
-        let (text, choices, takes_text): (String, Vec<&str>, bool) = match topic {
-            Topic::Word(word) => {
-                let choices = STATES.map(JobState::word).into_iter().chain([UNCLEAR]).collect();
-                (format!("What does the state {word} mean?"), choices, false)
-            }
-            Topic::Wordless(state) => (format!("Which word means {}?", state.word()), Vec::new(), true),
-            Topic::Dropouts => {
-                ("What about these jobs?".to_owned(), vec![FAILED_FOR_GOOD, DONE, WAITING], false)
-            }
-            Topic::Clock(name) if self.shape.column(name).is_some_and(|column| column.kind.is_number()) => {
-                (format!("What does {name} count since 1970?"), UNITS.map(|(unit, _)| unit).into(), false)
-            }
-            Topic::Clock(name) => {
-                let zones =
-                    ["UTC", &self.time.zone].into_iter().take(if self.time.offset == 0.0 { 1 } else { 2 });
-                (format!("In which time zone does the application write {name}?"), zones.collect(), true)
-            }
-            Topic::Channel => {
-                let channels = self.listened.iter().map(String::as_str).take(8).chain([NO_CHANNEL]);
-                ("Which channel do producers notify?".to_owned(), channels.collect(), true)
-            }
-        };
-        Question { text: clean(&text), choices: choices.into_iter().map(clean).collect(), takes_text }
-    }
-
     /// Takes the answer to the question of one of the [`Draft::lines`]. The error says what's wrong with it.
     pub(crate) fn answer(&mut self, line: usize, answer: &str) -> Result<(), String> {
         let topic = self.lines_and_topics().into_iter().nth(line).and_then(|line| line.topic);
-        match topic.ok_or("this line has no question")? {
-            Topic::Word(word) => self.set_word(&word, JobState::from_word(answer)),
-            Topic::Wordless(state) => {
-                self.reading.layout.usual_words.retain(|open| *open != state);
-                self.set_word(answer, Some(state));
-            }
-            Topic::Dropouts => self.change(|layout| {
-                let Conditions { done, failed, unclear, .. } = &mut layout.conditions;
-                let (condition, known) = (unclear.take(), if answer == DONE { done } else { failed });
-                if answer != WAITING {
-                    *known = known.take().into_iter().chain(condition).reduce(|a, b| format!("{a} or {b}"));
-                }
-            }),
-            Topic::Clock(name) => self.set_clock(&name, answer),
-            Topic::Channel if answer == NO_CHANNEL => self.change(|layout| layout.channel = None),
-            Topic::Channel => {
-                channel_problem(answer).map_or(Ok(()), Err)?;
-                self.why_channel = "your answer";
-                self.change(|layout| layout.channel = Some(answer.to_owned()));
-            }
-        }
-        Ok(())
-    }
-
-    fn set_word(&mut self, word: &str, state: Option<JobState>) {
-        self.reading.why_word.insert(word.to_owned(), "your answer");
-        if self.reading.words.iter().all(|known| known != word) {
-            self.reading.words.push(word.to_owned());
-        }
-        self.change(|layout| {
-            layout.set_word(word, state);
-            if state.is_none() {
-                layout.usual_words.retain(|open| Some(*open) != usual_state(word));
-            }
-            layout.unknown.retain(|unknown, _| Some(*unknown) != state);
-        });
-    }
-
-    /// The answer also holds for the other unclear columns of the same kind, which the same program writes.
-    fn set_clock(&mut self, name: &str, answer: &str) {
-        let is_zoneless = |name: &str| self.shape.column(name).map(|column| column.kind == Kind::Timestamp);
-        let mut names = self.clocks();
-        names.retain(|other, clock| {
-            other == name || *clock == Clock::Unknown && is_zoneless(other) == is_zoneless(name)
-        });
-        self.reading.why_clock.extend(names.keys().map(|name| (name.clone(), "your answer")));
-        self.change(|layout| layout.times.extend(names.into_keys().map(|name| (name, answer.to_owned()))));
+        self.take_answer(&topic.ok_or("this line has no question")?, answer)
     }
 }

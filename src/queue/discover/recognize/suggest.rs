@@ -1,5 +1,6 @@
 //! Suggests a profile for one table.
 
+use super::channel_finder::ChannelFinder;
 use super::draft::Draft;
 use crate::postgres::{Error, Session};
 
@@ -26,7 +27,9 @@ pub struct Suggestion {
 /// Reads a table's catalog entries and a sample of its rows. The name is written as in SQL. `None`: there's no such
 /// table.
 pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<TableShape>, Error> {
-    let Some(draft) = Draft::of_table(session, name).await? else { return Ok(None) };
+    let Some(mut draft) = Draft::of_table(session, name).await? else { return Ok(None) };
+    let found = Box::pin(ChannelFinder::default().find(session, &draft.shape, None)).await?;
+    draft.reading.layout.channel = found.map(|channel| channel.name);
     let shape = &draft.shape;
     let with_values = shape.columns.iter().filter(|column| !column.labels.is_empty());
     Ok(Some(TableShape {

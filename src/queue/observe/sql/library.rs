@@ -198,14 +198,15 @@ impl LibraryBuilder<'_> {
 
     /// $1 limit, $2 mark.
     fn leases(&self, missing: &MissingFigures) -> String {
-        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked)";
+        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat)";
         let is_placed = self.placed.contains(&JobState::Running);
         if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
             return String::new();
         }
         let lease = format!(
             "{id}, {token}, {holder}, {kind}, {until}, {attempts}, {max}, {queue}, {started}, {expiries} as expiries, \
-             {hint}, ({timeout})::float8, ({unlocked})::bool",
+             {hint}, ({timeout})::float8, ({unlocked})::bool, {beat}",
+            beat = self.finite(self.l.job.heartbeat_at.as_ref()),
             hint = self.start_hint(),
             timeout = self.l.job.timeout.as_deref().unwrap_or("null"),
             unlocked = self.l.job.has_lost_lock.as_deref().unwrap_or("null"),
@@ -217,7 +218,7 @@ impl LibraryBuilder<'_> {
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             max = Self::whole(self.l.job.max_attempts.as_ref()),
             queue = self.queue_of_kind(),
-            started = self.finite(self.l.job.started_at.as_ref()),
+            started = self.finite(self.run_start()),
             expiries = Self::whole(self.l.job.expiries.as_ref()),
         );
         let leases = |source: &RowSource, from_mark: &str| {
@@ -241,6 +242,10 @@ impl LibraryBuilder<'_> {
         }
     }
 
+    fn run_start(&self) -> Option<&String> {
+        self.l.job.started_at.as_ref().or(self.l.job.running_since.as_ref())
+    }
+
     /// For a running job without a start time, the latest of its other times.
     fn start_hint(&self) -> String {
         let job = &self.l.job;
@@ -254,7 +259,7 @@ impl LibraryBuilder<'_> {
         {
             times.push(&job.run_at);
         }
-        let mut applies = format!("({}) is null", job.started_at.as_deref().unwrap_or(NO_TIME));
+        let mut applies = format!("({}) is null", self.run_start().map_or(NO_TIME, String::as_str));
         if times.is_empty() {
             // The creation says nothing about a later attempt.
             applies += &format!(" and coalesce({}, 0) <= 1", Self::whole(job.attempts.as_ref()));
@@ -518,7 +523,7 @@ impl LibraryBuilder<'_> {
             finished = self.finite(j.finished_at.as_ref()),
             until = self.finite(Some(&self.l.lease.until)),
             run_at = self.finite(Some(&j.run_at)),
-            started = self.finite(j.started_at.as_ref()),
+            started = self.finite(self.run_start()),
         )
     }
 

@@ -1,7 +1,7 @@
 //! The statement that adds jobs.
 
 use crate::queue::sql::{Builder, USUAL_PATH};
-use crate::text::{quote_ident, quote_literal};
+use crate::text::quote_ident;
 
 /// A random idempotency key, with the same length as the column default in pgwake's own tables.
 const RANDOM_KEY: &str = "left(translate(encode(uuid_send(gen_random_uuid()), 'base64'), '+/', '-_'), 15)";
@@ -43,10 +43,9 @@ impl Builder<'_> {
         }
         let woke = match channel {
             Some(channel) => format!(
-                ", woke as (\n  select pg_notify({}, case when now() <> any ($4::timestamptz[]) then 'ready'\n    \
+                ", woke as (\n  select pg_notify({channel}, case when now() <> any ($4::timestamptz[]) then 'ready'\n    \
                  else concat('ready ', extract(epoch from now())) end) from (select 1 from added limit 1) a\n)\n\
                  select id from added where case when {USUAL_PATH} then (select count(*) from woke) >= 0 end",
-                quote_literal(channel)
             ),
             None => format!("\nselect id from added where {USUAL_PATH}"),
         };

@@ -46,7 +46,7 @@ impl Builder<'_> {
             remove_at_once: self.finish_at_once(&remove),
             prune: self.prune(false),
             prune_after: self.prune(true),
-            enqueue: self.enqueue(p.channel.as_deref()),
+            enqueue: self.enqueue(p.wake_channel_sql().as_deref()),
             enqueue_quiet: self.enqueue(None),
             tally: format!("select {}::text, count(*) from {} t group by 1", p.status(), p.relation()),
             mark_scratch: format!(

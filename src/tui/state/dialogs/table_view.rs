@@ -66,7 +66,8 @@ impl TableView {
                 return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
             }
             Key::Enter if self.question().is_some() && !self.is_waiting => {
-                self.answer = Some(Answer::default())
+                self.answer =
+                    self.question().map(|question| Answer { choice: question.likely, ..Answer::default() });
             }
             Key::Enter => {
                 let watch = |offer: &Offer| TableIntent::Watch { relation: offer.relation.clone() };

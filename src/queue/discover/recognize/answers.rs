@@ -1,0 +1,408 @@
+//! The possible answers to each question about a table: which is likely, and what it changes.
+
+use std::collections::BTreeSet;
+
+use super::channel_finder::{fitness, may_wake};
+use super::draft::Draft;
+use super::names::{fits, may_take_rows_out};
+use super::sample::Group;
+use crate::model::{JobState, Question};
+use crate::queue::profile::{Clock, Column, Kind, Role, STATES, UNITS, literals, spell_like, usual_state};
+use crate::text::{channel_problem, clean, quote_literal};
+
+pub(super) const ANSWERED: &str = "your answer";
+const MAX_LISTED: usize = 8;
+const USUAL_LIMITS: [i64; 3] = [3, 5, 10];
+/// Parts of unusual words that hint at a state. The first that fits counts.
+const HINTS: [(&str, JobState); 6] = [
+    ("hold held paus block suspend approv depend draft", JobState::Blocked),
+    (
+        "fail+!retr err dead timeout timedout expire reject bounc invalid crash exhaust exceed",
+        JobState::Failed,
+    ),
+    ("cancel abort stop delet supersed", JobState::Cancelled),
+    ("retr pend wait queue ready ^new ^open ^un ^not ^to", JobState::Ready),
+    ("ing$ progress run busy assign", JobState::Running),
+    ("done succe complet finish sent ed$", JobState::Done),
+];
+
+/// What a line asks about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Topic {
+    Word(String),
+    /// The word for a state that has none.
+    Wordless(JobState),
+    /// Rows that look as if they wait.
+    Dropouts,
+    /// How a table without any marker shows that a row is done.
+    Marker,
+    Clock(String),
+    Channel,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Meaning {
+    State(JobState),
+    /// The rows wait, and have failed once this condition holds.
+    RetriedUntil(String),
+    /// A word, a column, a zone or a channel.
+    Name(String),
+    Nothing,
+}
+
+struct Choice {
+    text: String,
+    meaning: Meaning,
+}
+
+fn choice(text: &str, meaning: Meaning) -> Choice {
+    Choice { text: clean(text), meaning }
+}
+
+fn named(name: &str) -> Choice {
+    choice(name, Meaning::Name(name.to_owned()))
+}
+
+impl Draft {
+    pub(super) fn question(&self, topic: &Topic) -> Question {
+        let (text, takes_text) = match topic {
+            Topic::Word(word) => (format!("What does the state {word} mean?"), false),
+            Topic::Wordless(state) => (format!("Which word means {}?", state.word()), true),
+            Topic::Dropouts => ("What about these jobs?".to_owned(), false),
+            Topic::Marker => ("What happens to a row when its job is done?".to_owned(), false),
+            Topic::Clock(name) if self.is_number(name) => {
+                (format!("What does {name} count since 1970?"), false)
+            }
+            Topic::Clock(name) => (format!("In which time zone does the application write {name}?"), true),
+            Topic::Channel => ("Which channel do producers notify?".to_owned(), true),
+        };
+        let choices = self.choices(topic);
+        let meaning = self.likely(topic);
+        let likely = choices.iter().position(|choice| choice.meaning == meaning).unwrap_or(0);
+        Question {
+            text: clean(&text),
+            choices: choices.into_iter().map(|choice| choice.text).collect(),
+            likely,
+            takes_text,
+        }
+    }
+
+    fn is_number(&self, name: &str) -> bool {
+        self.shape.column(name).is_some_and(|column| column.kind.is_number())
+    }
+
+    fn column(&self, role: Role) -> Option<&Column> {
+        self.shape.column(self.layout().column(role)?)
+    }
+
+    pub(super) fn groups_of<'a>(&'a self, word: &'a str) -> impl Iterator<Item = &'a Group> {
+        self.groups.iter().filter(move |group| group.word.as_deref() == Some(word))
+    }
+
+    fn unclear_words(&self) -> impl Iterator<Item = &String> {
+        self.reading.words.iter().filter(|word| self.layout().state_of(word).is_none())
+    }
+
+    fn choices(&self, topic: &Topic) -> Vec<Choice> {
+        let mut all = Vec::new();
+        match topic {
+            Topic::Word(word) => {
+                all.extend(STATES.map(|state| choice(state.word(), Meaning::State(state))));
+                all.push(choice("leave it unclear", Meaning::Nothing));
+                if matches!(usual_state(word), None | Some(JobState::Failed | JobState::Ready)) {
+                    all.extend(self.retry_choices());
+                }
+            }
+            Topic::Wordless(_) => all.extend(self.unclear_words().take(MAX_LISTED).map(|word| named(word))),
+            Topic::Dropouts => {
+                all.push(choice("they have failed for good", Meaning::State(JobState::Failed)));
+                all.push(choice("they are done", Meaning::State(JobState::Done)));
+                all.push(choice("they wait for a worker", Meaning::State(JobState::Ready)));
+                all.extend(self.retry_choices());
+            }
+            Topic::Marker => {
+                for Column { name, .. } in self.possible_markers().take(MAX_LISTED) {
+                    all.push(choice(&format!("{name} is set"), Meaning::Name(name.clone())));
+                }
+                all.push(choice("it's deleted, so every row waits", Meaning::Nothing));
+            }
+            Topic::Clock(name) if self.is_number(name) => all.extend(UNITS.map(|(unit, _)| named(unit))),
+            Topic::Clock(_) => {
+                all.push(named("UTC"));
+                if self.time.offset != 0.0 {
+                    all.push(named(&self.time.zone));
+                }
+            }
+            Topic::Channel => {
+                all.extend(self.listened.iter().take(MAX_LISTED).map(|name| named(name)));
+                all.push(choice("there is none", Meaning::Nothing));
+            }
+        }
+        let likely = self.likely(topic);
+        if let Meaning::Name(name) = &likely
+            && all.iter().all(|choice| choice.meaning != likely)
+        {
+            all.insert(0, named(name));
+        }
+        all
+    }
+
+    /// The rules by which an application may stop retrying, the most likely first.
+    fn retry_choices(&self) -> Vec<Choice> {
+        let mut all = Vec::new();
+        match (self.column(Role::Attempts), self.column(Role::MaxAttempts)) {
+            (Some(made), Some(most)) => {
+                let is_over = format!("{} >= {}", made.sql(), most.sql());
+                all.push(choice(
+                    &format!("retried until {} is reached", most.name),
+                    Meaning::RetriedUntil(is_over),
+                ));
+            }
+            (Some(made), None) => {
+                let seen = self.groups.iter().map(|group| group.attempts).max().unwrap_or(0).max(2);
+                let limits: BTreeSet<i64> = USUAL_LIMITS.into_iter().chain([seen, seen + 1]).collect();
+                for limit in limits.range(seen..) {
+                    let is_over = format!("{} >= {limit}", made.sql());
+                    all.push(choice(
+                        &format!("retried until {limit} attempts"),
+                        Meaning::RetriedUntil(is_over),
+                    ));
+                }
+            }
+            (None, _) => {}
+        }
+        if let Some(due) = self.column(Role::RunAt)
+            && !due.not_null
+            && self.column(Role::CreatedAt) != Some(due)
+        {
+            all.push(choice(
+                &format!("retried while {} is set", due.name),
+                Meaning::RetriedUntil(due.marks(false)),
+            ));
+        }
+        all
+    }
+
+    /// What the profile says now, or else the best guess.
+    fn likely(&self, topic: &Topic) -> Meaning {
+        let layout = self.layout();
+        let name = match topic {
+            Topic::Word(word) => return self.likely_meaning(word),
+            Topic::Dropouts => return self.likely_for_dropouts(),
+            Topic::Wordless(state) => self.likely_word(*state),
+            Topic::Marker if layout.every_row_waits => None,
+            Topic::Marker => self.possible_markers().next().map(|column| column.name.clone()),
+            Topic::Clock(name) => Some(self.likely_clock(name).to_owned()),
+            Topic::Channel if layout.channel.is_some() || layout.no_channel => layout.channel.clone(),
+            Topic::Channel => {
+                let possible = self.listened.iter().filter(|name| may_wake(name, &layout.table));
+                possible.max_by_key(|name| fitness(name, &layout.table)).cloned()
+            }
+        };
+        name.map_or(Meaning::Nothing, Meaning::Name)
+    }
+
+    fn likely_for_dropouts(&self) -> Meaning {
+        let unclear = self.layout().conditions.unclear.as_deref().unwrap_or_default();
+        if self
+            .shape
+            .columns
+            .iter()
+            .any(|column| may_take_rows_out(column) && unclear == column.marks(true))
+        {
+            return Meaning::State(JobState::Done);
+        }
+        Meaning::State(JobState::Failed)
+    }
+
+    fn likely_clock(&self, name: &str) -> &str {
+        let default = self.shape.column(name).and_then(|column| column.default.as_deref());
+        match self.layout().times.get(name) {
+            Some(stated) if stated != "unknown" => stated,
+            _ if self.is_number(name) => "milliseconds",
+            _ if default.is_some_and(|sql| fits(sql, "^now currenttimestamp localtimestamp")) => {
+                &self.time.zone
+            }
+            _ => "UTC",
+        }
+    }
+
+    fn likely_word(&self, state: JobState) -> Option<String> {
+        if let Some(word) = self.unclear_words().find(|word| self.likely_state(word) == Some(state)) {
+            return Some(word.clone());
+        }
+        let usual = spell_like(state.word(), self.layout().words(JobState::Ready).first()?);
+        self.column(Role::Status)?.takes_any_word().then_some(usual)
+    }
+
+    fn likely_meaning(&self, word: &str) -> Meaning {
+        let layout = self.layout();
+        let state = layout.state_of(word);
+        // A guess leaves such a word unclear if its rows may be retried.
+        let may_be_retried = state.is_none() && usual_state(word) == Some(JobState::Failed);
+        if may_be_retried && !layout.words(JobState::Failed).is_empty() {
+            return Meaning::State(JobState::Ready);
+        }
+        for Choice { meaning, .. } in self.retry_choices() {
+            let Meaning::RetriedUntil(is_over) = &meaning else { continue };
+            if may_be_retried
+                || layout.conditions.failed == Some(format!("{} and ({is_over})", self.has_word(word)))
+            {
+                return meaning;
+            }
+        }
+        self.likely_state(word).map_or(Meaning::Nothing, Meaning::State)
+    }
+
+    pub(super) fn likely_state(&self, word: &str) -> Option<JobState> {
+        let hinted = HINTS.iter().find(|(parts, _)| fits(word, parts)).map(|(_, state)| *state);
+        let by_word = self.layout().state_of(word).or(usual_state(word)).or(hinted);
+        by_word.or_else(|| self.state_by_rows(word)).or_else(|| self.state_by_place(word))
+    }
+
+    fn state_by_rows(&self, word: &str) -> Option<JobState> {
+        let rows: i64 = self.groups_of(word).map(|group| group.rows).sum();
+        let signs: [(&[Role], JobState); 3] = [
+            (&[Role::FailedAt, Role::LastError], JobState::Failed),
+            (&[Role::DoneAt, Role::FinishedAt], JobState::Done),
+            (&[Role::LockedAt, Role::LockedBy, Role::LockedUntil], JobState::Running),
+        ];
+        for (roles, state) in signs {
+            let marked = self.groups_of(word).filter(|group| group.has_any(self.layout(), roles));
+            if marked.map(|group| group.rows).sum::<i64>() * 2 > rows {
+                return Some(state);
+            }
+        }
+        let is_most = rows * 2 > self.groups.iter().map(|group| group.rows).sum();
+        let is_only = self.reading.words.len() == 1;
+        (is_most && !is_only && word != "0" && self.layout().words(JobState::Done).is_empty())
+            .then_some(JobState::Done)
+    }
+
+    /// Numbers and the values of an enum usually follow the life of a job.
+    fn state_by_place(&self, word: &str) -> Option<JobState> {
+        if word.starts_with('-') {
+            return Some(JobState::Failed);
+        }
+        let mut states = vec![JobState::Ready, JobState::Running, JobState::Done, JobState::Failed];
+        states.retain(|state| self.layout().words(*state).is_empty());
+        let mut words = Vec::new();
+        for other in self.unclear_words().filter(|other| !other.starts_with('-')) {
+            match self.state_by_rows(other) {
+                Some(taken) => states.retain(|state| *state != taken),
+                None => words.push(other),
+            }
+        }
+        words.sort_by_key(|word| word.parse::<i64>().ok());
+        states.get(words.iter().position(|other| *other == word)?).copied()
+    }
+
+    pub(super) fn take_answer(&mut self, topic: &Topic, answer: &str) -> Result<(), String> {
+        let chosen = self.choices(topic).into_iter().find(|choice| choice.text == answer);
+        match (topic, chosen.unwrap_or_else(|| named(answer)).meaning) {
+            (Topic::Word(word), Meaning::State(state)) => self.set_word(word, Some(state)),
+            (Topic::Word(word), Meaning::Nothing) => self.set_word(word, None),
+            (Topic::Word(word), Meaning::RetriedUntil(is_over)) => {
+                self.set_word(word, Some(JobState::Ready));
+                let has_failed = format!("{} and ({is_over})", self.has_word(word));
+                self.amend(|layout| add_rows(&mut layout.conditions.failed, has_failed));
+            }
+            (Topic::Wordless(state), Meaning::Name(word)) => {
+                self.reading.layout.usual_words.retain(|open| open != state);
+                self.set_word(&word, Some(*state));
+            }
+            (Topic::Dropouts, meaning) => self.settle_dropouts(meaning),
+            (Topic::Marker, Meaning::Name(column)) => self.amend(|layout| {
+                layout.add(Role::DoneAt, &column);
+                layout.every_row_waits = false;
+            }),
+            (Topic::Marker, Meaning::Nothing) => self.amend(|layout| layout.every_row_waits = true),
+            (Topic::Clock(name), Meaning::Name(clock)) => self.set_clock(name, &clock),
+            (Topic::Channel, Meaning::Nothing) => self.set_channel(None),
+            (Topic::Channel, Meaning::Name(channel)) => {
+                channel_problem(&channel).map_or(Ok(()), Err)?;
+                self.set_channel(Some(channel));
+            }
+            _ => return Err("that isn't one of the choices".to_owned()),
+        }
+        Ok(())
+    }
+
+    fn set_channel(&mut self, channel: Option<String>) {
+        self.amend(|layout| {
+            layout.no_channel = channel.is_none();
+            layout.channel = channel;
+            layout.why_channel = Some(ANSWERED.to_owned());
+        });
+    }
+
+    fn settle_dropouts(&mut self, meaning: Meaning) {
+        self.amend(|layout| {
+            let conditions = &mut layout.conditions;
+            let Some(rows) = conditions.unclear.take() else { return };
+            match meaning {
+                Meaning::State(JobState::Done) => add_rows(&mut conditions.done, rows),
+                Meaning::State(JobState::Failed) => add_rows(&mut conditions.failed, rows),
+                Meaning::RetriedUntil(is_over) => {
+                    add_rows(&mut conditions.failed, format!("({rows}) and {is_over}"))
+                }
+                _ => {}
+            }
+        });
+    }
+
+    /// The condition for the rows with this word.
+    fn has_word(&self, word: &str) -> String {
+        format!(
+            "{} = {}",
+            self.column(Role::Status).map(Column::sql).unwrap_or_default(),
+            quote_literal(word)
+        )
+    }
+
+    fn set_word(&mut self, word: &str, state: Option<JobState>) {
+        self.reading.why_word.insert(word.to_owned(), ANSWERED);
+        if self.reading.words.iter().all(|known| known != word) {
+            self.reading.words.push(word.to_owned());
+        }
+        let has_word = self.has_word(word);
+        self.amend(|layout| {
+            layout.set_word(word, state);
+            if state.is_none() {
+                layout.usual_words.retain(|open| Some(*open) != usual_state(word));
+            } else {
+                layout.has_unclear.retain(|open| Some(*open) != usual_state(word));
+            }
+            layout.unknown.retain(|unknown, _| Some(*unknown) != state);
+            remove_word(&mut layout.conditions.failed, word, &has_word);
+            remove_word(&mut layout.conditions.unclear, word, &has_word);
+        });
+    }
+
+    /// The answer also holds for the other unclear columns of the same kind, which the same program writes.
+    fn set_clock(&mut self, name: &str, answer: &str) {
+        let is_zoneless = |name: &str| self.shape.column(name).map(|column| column.kind == Kind::Timestamp);
+        let mut names = self.clocks();
+        names.retain(|other, clock| {
+            other == name || *clock == Clock::Unknown && is_zoneless(other) == is_zoneless(name)
+        });
+        self.reading.why_clock.extend(names.keys().map(|name| (name.clone(), ANSWERED)));
+        self.amend(|layout| layout.times.extend(names.into_keys().map(|name| (name, answer.to_owned()))));
+    }
+}
+
+fn add_rows(condition: &mut Option<String>, rows: String) {
+    *condition = Some(match condition.take() {
+        Some(earlier) => format!("{earlier} or {rows}"),
+        None => rows,
+    });
+}
+
+/// A new answer about a word replaces what a condition said about it.
+fn remove_word(condition: &mut Option<String>, word: &str, has_word: &str) {
+    let Some(sql) = condition.take_if(|sql| sql.contains(has_word)) else { return };
+    let is_only_about_it = sql.starts_with(has_word) && literals(&sql) == [word] && !sql.contains(") or ");
+    if !is_only_about_it {
+        *condition = Some(format!("({sql}) and not {has_word}"));
+    }
+}
