@@ -32,7 +32,6 @@ const SHARED: &[&str] = &["profile", "sql", "plans", "mark", "own_schema"];
 const NAMESAKES: &[(&str, &str)] = &[
     ("queue", "query"),
     ("queue::act::sql", "wake"),
-    ("queue::discover::recognize::questions", "change"),
     ("sampler::survey::page_map", "tally"),
     ("sampler::survey::results", "next_due"),
     ("worker", "set_paused"),
