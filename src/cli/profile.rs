@@ -66,7 +66,10 @@ pub(super) async fn run(connect: &Connect, args: ProfileArgs) -> Outcome {
 
 fn offered_actions(p: &Profile) -> String {
     let Some(library) = &p.library else {
-        return format!("{}release, retry, give up, run now", if p.is_plain() { "work, " } else { "" });
+        return format!(
+            "{}release, retry, give up, run now",
+            if p.has_words_for_work() { "work, " } else { "" }
+        );
     };
     let offered = JobAction::ALL.into_iter().filter(|action| library.action(*action).is_offered());
     let offered: Vec<&str> = offered.map(JobAction::word).collect();
@@ -195,12 +198,10 @@ fn limits(queue: &Queue) -> Vec<String> {
         .collect();
     let refusals = JobAction::ALL.into_iter().filter_map(|a| queue.action_refusal(a));
     out.extend(refusals.map(|why| why.strip_prefix("cannot ").unwrap_or(&why).to_owned()));
-    if !queue.profile().has_lease() {
-        out.push(match queue.profile().is_of_application() {
-            true => "work: pgwake's workers need fencing, a state column, a lease, and times in their zone"
-                .to_owned(),
-            false => "work: only the workers of the library can claim these jobs".to_owned(),
-        });
+    if !queue.profile().is_of_application() {
+        out.push("work: only the workers of the library can claim these jobs".to_owned());
+    } else if let Some(why) = queue.work_refusal() {
+        out.push(format!("work: {why}"));
     }
     out.extend(queue.profile().library.iter().flat_map(|l| l.limits.clone()));
     out.iter().map(|line| clean(line)).collect()

@@ -42,8 +42,11 @@ pub struct QueueFacts {
     /// All channels with wake-ups for this queue, `channel` first.
     #[serde(default)]
     pub channels: Vec<String>,
-    /// The library that owns the table. `None` for tables that pgwake's worker can use.
+    /// The library that owns the table. `None` for a plain profile.
     pub library: Option<String>,
+    /// For an application's table whose profile has no `fencing` with a lease.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub work: Option<WorkFacts>,
     /// Whether pgwake has guessed how to read the table.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_guessed: bool,
@@ -52,7 +55,20 @@ pub struct QueueFacts {
     pub is_channel_assumed: bool,
 }
 
+/// How pgwake's worker gets on with a table.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct WorkFacts {
+    /// What the worker lacks.
+    pub refusal: Option<String>,
+    /// Sentences to read before it starts.
+    pub caveats: Vec<String>,
+}
+
 impl QueueFacts {
+    pub(crate) fn allows_worker(&self) -> bool {
+        self.work.as_ref().map_or(self.library.is_none(), |work| work.refusal.is_none())
+    }
+
     pub fn all_channels(&self) -> impl Iterator<Item = &str> {
         let one = if self.channels.is_empty() { self.channel.as_deref() } else { None };
         self.channels.iter().map(String::as_str).chain(one)

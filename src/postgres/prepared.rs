@@ -85,7 +85,7 @@ pub struct TextRow(SimpleQueryRow);
 
 impl TextRow {
     pub fn cell(&self, i: usize) -> Option<&str> {
-        self.0.get(i)
+        if i < self.0.len() { self.0.get(i) } else { None }
     }
 
     pub fn number<T: std::str::FromStr>(&self, i: usize) -> Option<T> {

@@ -231,6 +231,7 @@ impl Queue {
             channel: p.channel.as_deref().map(clean),
             channels: self.channels().map(clean).collect(),
             library: p.library_name().map(str::to_owned),
+            work: self.work_facts(),
             is_guessed: p.is_guessed(),
             is_channel_assumed: self.inner.completed.is_channel_assumed,
         }

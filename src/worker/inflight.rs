@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::task::{AbortHandle, Id};
 
 use super::handler::HandlerError;
-use crate::queue::{Giveback, Job};
+use crate::queue::{Giveback, Job, Queue};
 
 /// Pause before a result that could not be recorded is sent again.
 pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -70,9 +70,15 @@ pub(super) struct ClaimedJob {
     pub may_be_rewound: bool,
     /// Size of a payload that was fetched separately.
     fetched_bytes: usize,
+    /// The token with which that fetch began. A renewal may have changed `token` since.
+    fetched_with: Option<String>,
 }
 
 impl ClaimedJob {
+    fn is_fetched_with(&self, token: &str) -> bool {
+        self.fetched_with.as_deref() == Some(token)
+    }
+
     /// When to next renew the lease or stop the job. A result is sent even after the lease has expired, because the
     /// token shows whether another worker has claimed the job.
     fn next_deadline(&self) -> Instant {
@@ -99,8 +105,32 @@ fn usable(lease: Duration) -> Duration {
     lease - cleanup_time(lease) * 5 / 4
 }
 
+/// How a queue's table departs from an ordinary lease.
+#[derive(Clone, Copy, Debug, Default)]
+struct Terms {
+    has_heartbeat: bool,
+    /// No lease ends. Nobody takes a job over, so a job that was stopped would stay running.
+    is_endless: bool,
+}
+
+impl Terms {
+    /// The application may take a job for dead long before a lease would end.
+    const HEARTBEAT: Duration = Duration::from_secs(5);
+    const NEVER: Duration = Duration::from_secs(365 * 86_400);
+
+    fn renew_after(self, lease: Duration) -> Duration {
+        if self.has_heartbeat { Self::HEARTBEAT.min(lease / 3) } else { lease / 3 }
+    }
+
+    fn stop_after(self, lease: Duration) -> Duration {
+        if self.is_endless { Self::NEVER } else { usable(lease) }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct InFlight {
+    /// By queue index.
+    terms: Vec<Terms>,
     jobs: HashMap<Key, ClaimedJob>,
     /// Jobs that wait for a handler, in the order of their claims.
     queue: VecDeque<Key>,
@@ -132,6 +162,29 @@ pub(crate) fn time_asleep() -> Duration {
 }
 
 impl InFlight {
+    pub(super) fn for_queues(queues: &[Queue]) -> Self {
+        let terms = queues.iter().map(|queue| Terms {
+            has_heartbeat: queue.has_heartbeat_column(),
+            is_endless: !queue.work_profile().has_lease(),
+        });
+        Self { terms: terms.collect(), ..Self::default() }
+    }
+
+    fn terms(&self, queue: usize) -> Terms {
+        self.terms.get(queue).copied().unwrap_or_default()
+    }
+
+    /// Whether a job stays running unless this worker gives it back.
+    pub(super) fn has_endless_lease(&self) -> bool {
+        self.jobs.keys().any(|key| self.terms(key.0).is_endless)
+    }
+
+    pub(super) fn set_token(&mut self, key: &Key, token: String) {
+        if let Some(claimed) = self.jobs.get_mut(key) {
+            claimed.token = token;
+        }
+    }
+
     pub(super) fn len(&self) -> usize {
         self.jobs.len()
     }
@@ -183,11 +236,12 @@ impl InFlight {
     ) -> Option<ClaimedJob> {
         let key = (queue, job.id.clone());
         let earlier = self.remove(&key);
+        let terms = self.terms(queue);
         let claimed = ClaimedJob {
             token: job.token.clone(),
             attempt: job.attempt.unwrap_or(1),
-            renew_at: sent + lease / 3,
-            stop_at: sent + usable(lease),
+            renew_at: sent + terms.renew_after(lease),
+            stop_at: sent + terms.stop_after(lease),
             stage: Stage::Waiting,
             job: Some(Box::new(job)),
             is_recording: false,
@@ -195,6 +249,7 @@ impl InFlight {
             unanswered: false,
             may_be_rewound: false,
             fetched_bytes: 0,
+            fetched_with: None,
         };
         let sooner = |at: Option<Instant>, new: Instant| Some(at.map_or(new, |at| at.min(new)));
         self.leases_at = sooner(self.leases_at, claimed.renew_at);
@@ -229,13 +284,16 @@ impl InFlight {
         }
         let Some(key) = self.large.pop_front() else { return };
         if let Some(claimed) = self.jobs.get_mut(&key) {
+            claimed.fetched_with = Some(claimed.token.clone());
             claimed.stage = Stage::Fetching(start(key, claimed.token.clone()));
         }
     }
 
     /// Stores a fetched payload and queues the job for a handler.
     pub(super) fn set_payload(&mut self, key: Key, token: &str, payload: String) {
-        let Some(claimed) = self.get_claim(&key, token) else { return };
+        let Some(claimed) = self.jobs.get_mut(&key).filter(|job| job.is_fetched_with(token)) else {
+            return;
+        };
         let Some(job) = &mut claimed.job else { return };
         claimed.fetched_bytes = payload.len();
         claimed.stage = Stage::Waiting;
@@ -295,7 +353,9 @@ impl InFlight {
 
     /// Whether a payload is being fetched for this claim.
     pub(super) fn is_fetching(&self, key: &Key, token: &str) -> bool {
-        self.jobs.get(key).is_some_and(|job| job.token == token && matches!(job.stage, Stage::Fetching(_)))
+        self.jobs
+            .get(key)
+            .is_some_and(|job| job.is_fetched_with(token) && matches!(job.stage, Stage::Fetching(_)))
     }
 
     /// Ends a job whose handler can't start.
@@ -404,9 +464,10 @@ impl InFlight {
 
     /// Extends a job's deadlines after a renewal. `sent` is when the renewal statement was sent.
     pub(super) fn set_renewed(&mut self, key: &Key, sent: Instant, lease: Duration) {
+        let terms = self.terms(key.0);
         if let Some(claimed) = self.jobs.get_mut(key) {
-            claimed.renew_at = sent + lease / 3;
-            claimed.stop_at = sent + usable(lease);
+            claimed.renew_at = sent + terms.renew_after(lease);
+            claimed.stop_at = sent + terms.stop_after(lease);
         }
     }
 
@@ -420,6 +481,11 @@ impl InFlight {
     /// Lets a job's lease expire because the server refuses its result. Otherwise such jobs would use up the worker's
     /// capacity. Returns `false` if renewal had already stopped.
     pub(super) fn stop_renewing(&mut self, key: &Key, token: &str) -> bool {
-        self.get_claim(key, token).is_some_and(|job| !std::mem::replace(&mut job.is_refused, true))
+        let is_endless = self.terms(key.0).is_endless;
+        let Some(job) = self.get_claim(key, token) else { return false };
+        if is_endless {
+            job.stop_at = job.renew_at;
+        }
+        !std::mem::replace(&mut job.is_refused, true)
     }
 }

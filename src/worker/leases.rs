@@ -39,6 +39,9 @@ impl Run {
             };
             match outcome {
                 Ok(renewed) => {
+                    for (id, token) in renewed.new_tokens {
+                        self.inflight.set_token(&(at, id), token);
+                    }
                     for id in renewed.recorded {
                         self.inflight.set_renewed(&(at, id), sent, lease);
                     }
@@ -177,6 +180,11 @@ impl Run {
             served.scan_by(Instant::now());
             let jobs = crate::text::counted(jobs, "job");
             self.warn(at, format!("the answer to a claim got lost; {jobs} given back"));
+        } else if !served.queue.finds_lost_claims() {
+            self.warn(
+                at,
+                "the answer to a claim got lost; if it took jobs, they stay running and need a release",
+            );
         }
     }
 }

@@ -258,8 +258,7 @@ async fn run_any(
         return Err(WorkerError::UnfitQueue(clean(name), why.to_owned()));
     }
     if names.is_empty() && setup.profiles.iter().all(|p| p.optional) {
-        // Skip other libraries' queues. They only cause an error if the user asked for them by name.
-        queues.retain(|queue| queue.profile().library.is_none());
+        keep_default_queues(&mut queues);
     }
     if queues.is_empty() {
         return Err(QueueError::NoQueue(clean(&setup.conninfo.dbname)).into());
@@ -274,6 +273,14 @@ async fn run_any(
     }
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
     sink.emit(Event::Note(Note { warn: false, text }));
+    // A dashboard shares its listener, and has shown these in its dialog.
+    if listener.is_none() {
+        for queue in &queues {
+            for caveat in queue.work_caveats() {
+                sink.emit(Event::Note(Note { warn: false, text: format!("{}: {caveat}", queue.name()) }));
+            }
+        }
+    }
     let listener = match listener {
         Some(shared) => shared,
         None => {
@@ -293,6 +300,16 @@ async fn run_any(
     let run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     let summary = run.run().await;
     Ok(Summary { pruned: pruner.stop().await, ..summary })
+}
+
+/// Chooses among queues that nobody has named. Tables without `fencing` are served only if there are no others, so that
+/// saving a profile to watch one doesn't hand its jobs to a command that's meant for another queue.
+fn keep_default_queues(queues: &mut Vec<Queue>) {
+    if queues.iter().any(|queue| queue.profile().has_lease()) {
+        queues.retain(|queue| queue.profile().has_lease());
+    } else if queues.iter().any(|queue| queue.work_refusal().is_none()) {
+        queues.retain(|queue| queue.work_refusal().is_none());
+    }
 }
 
 /// Opens the queues with these names, or all queues if there are no names.
@@ -318,12 +335,10 @@ fn ensure_workable(
     handler: &dyn AnyHandler,
     keep: Option<Duration>,
 ) -> Result<(), WorkerError> {
-    let (name, profile) = (queue.name().to_owned(), queue.profile());
+    let (name, profile) = (queue.name().to_owned(), queue.work_profile());
     let relation = profile.relation();
-    let why = if let Some(library) = profile.library_name() {
-        format!("only {library}'s own workers can claim its jobs; pgwake can watch them")
-    } else if !profile.has_lease() {
-        "its profile has no lease columns, so pgwake can watch it but not work on it".to_owned()
+    let why = if let Some(why) = queue.work_refusal() {
+        why
     } else if queue.is_view() {
         queue.why_read_only().unwrap_or_default()
     } else if !queue.may_write() {

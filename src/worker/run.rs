@@ -82,6 +82,7 @@ impl Run {
         sink: Arc<dyn Sink>,
         stop: watch::Receiver<bool>,
     ) -> Self {
+        let inflight = InFlight::for_queues(&queues);
         let now = Instant::now();
         let heartbeat = Heartbeat::new(&session, &queues).await;
         let s = setup.settings;
@@ -105,7 +106,7 @@ impl Run {
             turn: 0,
             budget: Budget::new(s.budget, s.budget_window, now),
             suspects: Suspects::default(),
-            inflight: InFlight::default(),
+            inflight,
             tasks: JoinSet::new(),
             pace: Pace::default(),
             deferrals: Deferrals::default(),

@@ -92,6 +92,7 @@ impl Run {
     /// Records finished jobs, because they would run again if they were given back.
     async fn record_last_results(&mut self) {
         self.record_results(Instant::now() + RETRY_PAUSE);
+        self.wait_for_untraceable_claims().await;
         self.undo_claims();
         let end = Instant::now() + self.answer_timeout();
         while self.has_open_claims()
@@ -103,6 +104,19 @@ impl Run {
             }
             self.wait_for_end(left).await;
             self.record_results(Instant::now() + RETRY_PAUSE);
+        }
+    }
+
+    /// In a table without holder and token, only a claim's response says which jobs to give back.
+    async fn wait_for_untraceable_claims(&mut self) {
+        let end = Instant::now() + self.answer_timeout();
+        while self
+            .served
+            .iter()
+            .any(|served| !served.claims.is_empty() && !served.queue.finds_lost_claims())
+        {
+            let Some(left) = end.checked_duration_since(Instant::now()) else { return };
+            self.wait_for_end(left).await;
         }
     }
 
@@ -180,7 +194,12 @@ impl Run {
         }
         if !self.inflight.is_empty() {
             let jobs = counted(self.inflight.len() as u64, "job");
-            self.note(true, format!("{jobs} kept until the leases expire: {why}"));
+            let end = if self.inflight.has_endless_lease() {
+                "somebody releases them"
+            } else {
+                "the leases expire"
+            };
+            self.note(true, format!("{jobs} kept until {end}: {why}"));
         }
         all
     }

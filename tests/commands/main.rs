@@ -23,6 +23,7 @@ mod doctor;
 mod doctor_decay;
 mod doctor_fixes;
 mod doctor_queues;
+mod draining;
 mod error_causes;
 mod failures;
 mod first_contact;

@@ -115,6 +115,7 @@ pub fn server() -> Server {
         relation: format!("pgwake.{name}"),
         channel: Some(channel.into()),
         channels: vec![channel.into()],
+        work: None,
         library: None,
     };
     Server {

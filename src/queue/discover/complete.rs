@@ -1,6 +1,7 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
 use super::recognize::{ChannelFinder, ServerTime, clocks_of, name_state_column, settle_clocks};
+use super::work_plan::WorkPlan;
 use super::zone::{Choice, WatchedColumn, ZoneWatch};
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
@@ -20,6 +21,7 @@ pub(in crate::queue) struct Completed {
     pub has_other_words: bool,
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
     pub zone: Option<ZoneWatch>,
+    pub work: WorkPlan,
 }
 
 /// `has_zoneless_times` says whether the table has a `timestamp` column.
@@ -33,7 +35,7 @@ pub(super) async fn complete(
         |layout: &Layout| !has_zoneless_times && layout.times.is_empty() && !layout.channel_is_default;
     let needs_shape = match (&profile.library, &profile.layout) {
         (Some(library), _) => library.job.by_id.is_empty() || library.has_zone(),
-        (None, Some(layout)) => !profile.is_plain() || !is_simple(layout),
+        (None, Some(layout)) => !profile.is_plain() || !profile.has_lease() || !is_simple(layout),
         (None, None) => false,
     };
     let mut shape = None;
@@ -89,7 +91,7 @@ async fn complete_layout(
     mut layout: Layout,
     time: ServerTime,
 ) -> Result<Completed, Error> {
-    // A worker and a producer use the zone that the profile names, or else their own, as they always have.
+    // With `fencing`, a worker and a producer use the zone that the profile names, or else their own, as they always have.
     let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
     let mut completed = Completed::default();
     name_state_column(&mut layout, shape);
@@ -103,7 +105,8 @@ async fn complete_layout(
     if layout.doubt != Some(Doubt::MayKeepRows) || !shape.has_deletes {
         completed.doubt = layout.doubt;
     }
-    if !watches {
+    let seeks_zone = watches || !profile.is_plain() && session.purpose() == Purpose::Work;
+    if !seeks_zone {
         layout.zone.get_or_insert_with(|| time.zone.clone());
     }
     let is_open =
@@ -115,7 +118,7 @@ async fn complete_layout(
     let clocks = clocks_of(&layout, shape, &time);
     let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
     let mut why_unknown = None;
-    if watches && let Some(column) = column_to_watch(sql, &stated) {
+    if seeks_zone && let Some(column) = column_to_watch(sql, &stated) {
         let watch = ZoneWatch::of_column(session, profile, shape, column, &time.zone).await?;
         if let Choice::Unknown(why) = &watch.choice {
             why_unknown = Some(why.clone());
@@ -131,6 +134,12 @@ async fn complete_layout(
         }
         (profile.columns, profile.states) = Default::default();
         profile.library = Some(Box::new(library));
+    }
+    if !profile.has_lease() && !layout.is_guessed {
+        completed.work = match why_unknown {
+            Some(why) => WorkPlan::Refused(why),
+            None => WorkPlan::of(session, shape, &layout, &time).await?,
+        };
     }
     Ok(completed)
 }

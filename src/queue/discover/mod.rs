@@ -14,6 +14,7 @@ mod pause_table;
 mod recognize;
 mod releases;
 mod statements;
+mod work_plan;
 mod zone;
 
 pub(crate) use catalog_stamp::CatalogStamp;

@@ -339,7 +339,7 @@ impl Queue {
         if has_pages {
             Box::pin(place_states(session, &builder, &mut missing)).await?;
         }
-        let sql = Statements::build(&builder, &missing);
+        let sql = Statements::build(&builder, &missing, &completed.work);
         // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.
         let is_view = table.kind == "v";
         let may_change = !is_view && !profile.is_guessed();

@@ -1,5 +1,6 @@
 //! Collects the statements of a queue from those who run them.
 
+use super::work_plan::WorkPlan;
 use crate::postgres::{Error, Session};
 use crate::queue::observe::place_states;
 use crate::queue::plans::MissingFigures;
@@ -7,13 +8,17 @@ use crate::queue::sql::{Builder, LibraryBuilder, Statements};
 use crate::queue::{Inner, Queue};
 
 impl Statements {
-    pub(super) fn build(builder: &LibraryBuilder<'_>, missing: &MissingFigures) -> Self {
-        let all = builder.with_actions(builder.monitor_statements(missing), missing);
-        if builder.p.library.is_some() {
-            return all;
+    pub(super) fn build(builder: &LibraryBuilder<'_>, missing: &MissingFigures, plan: &WorkPlan) -> Self {
+        let mut all = builder.with_actions(builder.monitor_statements(missing), missing);
+        if builder.p.library.is_none() {
+            let plain = Builder { p: builder.p, types: builder.types, work: None };
+            all = plain.with_work(plain.with_plain_figures(all, missing));
         }
-        let plain = Builder { p: builder.p, types: builder.types };
-        plain.with_work(plain.with_plain_figures(all, missing))
+        if let Some(work) = plan.sql() {
+            all = Builder { p: &work.profile, types: builder.types, work: Some(work) }
+                .with_layout_work(work, all);
+        }
+        all
     }
 }
 
@@ -26,7 +31,7 @@ impl Queue {
         missing.avoid_indexes(figures, "counting takes the server too long");
         place_states(session, &builder, &mut missing).await?;
         Ok(Self::of(Inner {
-            sql: Statements::build(&builder, &missing),
+            sql: Statements::build(&builder, &missing, &old.completed.work),
             missing,
             profile: old.profile.clone(),
             library: old.library.clone(),

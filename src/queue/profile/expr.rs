@@ -7,7 +7,7 @@ use crate::text::{qualified, quote_ident, quote_literal};
 /// Session setting: a message fails after this many expired leases. If it's unset, there is no limit.
 pub const MAX_EXPIRIES: &str = "pgwake.max_expiries";
 /// A message isn't sent again after this many failures. Used if the table has no `max_attempts` column.
-const FAILURES: u32 = 5;
+pub(super) const FAILURES: u32 = 5;
 
 impl Profile {
     pub fn relation(&self) -> String {

@@ -13,7 +13,7 @@ use crate::text::{clean, quote_ident, quote_literal};
 /// Upper bound for raising `max_attempts`, just below the maximum of a smallint.
 pub(in crate::queue) const MAX_ATTEMPTS: i64 = 32_000;
 
-const LEASE: [Role; 5] =
+pub(super) const LEASE: [Role; 5] =
     [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken, Role::HeartbeatAt];
 const ENDS: [Role; 4] = [Role::FailedAt, Role::CancelledAt, Role::FinishedAt, Role::DoneAt];
 
@@ -23,18 +23,18 @@ struct Assignment<'a> {
 }
 
 /// The values that an action gives to columns.
-struct Update<'a> {
-    table: LayoutSql<'a>,
+pub(super) struct Update<'a> {
+    pub table: LayoutSql<'a>,
     assignments: Vec<Assignment<'a>>,
 }
 
 impl<'a> Update<'a> {
-    fn of(table: LayoutSql<'a>) -> Self {
+    pub(super) fn of(table: LayoutSql<'a>) -> Self {
         Self { table, assignments: Vec::new() }
     }
 
     /// The first value for a column counts. The time of creation is never written.
-    fn set(&mut self, column: &'a Column, value: impl Into<String>) {
+    pub(super) fn set(&mut self, column: &'a Column, value: impl Into<String>) {
         let is_set = self.assignments.iter().any(|known| known.column.name == column.name);
         if !is_set && !records_creation(&column.name, self.table.layout.column(Role::CreatedAt)) {
             self.assignments.push(Assignment { column, value: value.into() });
@@ -51,7 +51,7 @@ impl<'a> Update<'a> {
         true
     }
 
-    fn clear(&mut self, roles: &[Role]) {
+    pub(super) fn clear(&mut self, roles: &[Role]) {
         for role in roles {
             let Some(column) = self.table.column(*role) else { continue };
             if let Some(value) = column.no_mark() {
@@ -64,11 +64,36 @@ impl<'a> Update<'a> {
     }
 
     /// Returns whether there is such a column, and pgwake knows what to write into it.
-    fn mark(&mut self, role: Role) -> bool {
+    pub(super) fn mark(&mut self, role: Role) -> bool {
         let Some(column) = self.table.column(role) else { return false };
         let Some(value) = self.table.mark_of(column) else { return false };
         self.set(column, value);
         true
+    }
+
+    /// Does one update where the condition holds, and the other elsewhere.
+    pub(super) fn either(condition: &str, then: &Self, otherwise: &Self) -> Self {
+        let mut update = Self::of(then.table);
+        for Assignment { column, .. } in then.assignments.iter().chain(&otherwise.assignments) {
+            let one = then.value_of(column);
+            let other = otherwise.value_of(column);
+            if one == other {
+                update.set(column, one);
+            } else {
+                update.set(column, format!("case when {condition} then {one} else {other} end"));
+            }
+        }
+        update
+    }
+
+    fn value_of(&self, column: &Column) -> String {
+        let assigned = self.assignments.iter().find(|known| known.column.name == column.name);
+        assigned.map_or_else(|| column.sql(), |known| known.value.clone())
+    }
+
+    /// The items of a SET list.
+    pub(super) fn items(&self) -> Vec<String> {
+        self.assignments.iter().map(|a| format!("{} = {}", quote_ident(&a.column.name), a.value)).collect()
     }
 
     fn make_due(&mut self) {
@@ -311,7 +336,7 @@ impl<'a> LayoutSql<'a> {
         GiveUpNote::of(self.column(Role::LastError)?)
     }
 
-    fn number(self, role: Role) -> Option<&'a Column> {
+    pub(super) fn number(self, role: Role) -> Option<&'a Column> {
         self.column(role).filter(|column| column.kind.is_number())
     }
 }

@@ -274,7 +274,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// A column's time in [`LayoutSql::zone`].
-    fn time_of(self, column: &Column) -> Result<String, Trouble> {
+    pub(super) fn time_of(self, column: &Column) -> Result<String, Trouble> {
         let sql = column.sql();
         let instant = match self.clock(column) {
             Clock::Zone(zone) if Some(zone.as_str()) == self.zone() => return Ok(sql),
@@ -421,7 +421,7 @@ fn all<'a>(conditions: impl Iterator<Item = &'a String>) -> String {
     if parts.is_empty() { "true".to_owned() } else { parts.join(" and ") }
 }
 
-fn any(conditions: impl Iterator<Item = String>) -> String {
+pub(super) fn any(conditions: impl Iterator<Item = String>) -> String {
     let mut parts: Vec<String> = conditions.collect();
     match parts.len() {
         0 => "false".to_owned(),

@@ -5,7 +5,8 @@
 //!
 //! There are two forms. One names columns. If it's *plain*, which means that it has the key `fencing`, pgwake's workers
 //! can claim the table's jobs. The other describes a [`Library`]'s tables in SQL, and only the library's own workers
-//! claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened.
+//! claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened, and
+//! pgwake's workers can use it if it has a state column (`layout_work.rs`).
 
 mod action;
 mod builtin;
@@ -15,6 +16,7 @@ mod give_up_note;
 mod layout;
 mod layout_actions;
 mod layout_sql;
+mod layout_work;
 mod library;
 mod like;
 mod only_if;
@@ -45,6 +47,7 @@ pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS};
 pub(in crate::queue) use layout_actions::MAX_ATTEMPTS;
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
+pub(in crate::queue) use layout_work::WorkSql;
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub(in crate::queue) use library::{NO_TIME, UnknownTimes};
@@ -149,6 +152,14 @@ impl Profile {
     pub(crate) fn is_plain(&self) -> bool {
         let is_for_workers = |layout: &Layout| layout.fencing.is_some() && !layout.is_guessed;
         self.library.is_none() && self.layout.as_deref().is_none_or(is_for_workers)
+    }
+
+    /// Whether a worker has a word for each state that it writes. The table may still lack something.
+    pub(crate) fn has_words_for_work(&self) -> bool {
+        let Some(layout) = &self.layout else { return self.is_plain() };
+        HAVE_USUAL_WORDS
+            .iter()
+            .all(|state| !layout.words(*state).is_empty() || layout.usual_words.contains(state))
     }
 
     pub(crate) fn is_guessed(&self) -> bool {

@@ -203,7 +203,7 @@ impl Rows<'_> {
             until = self.at.until,
             since = since,
             filter = filter,
-            id = self.b.p.id(),
+            id = self.b.id(),
             limit = self.at.limit,
             lock = self.at.lock,
         )
@@ -218,7 +218,7 @@ impl Rows<'_> {
     }
 
     /// An ` and …` clause for the jobs that a claim may take.
-    fn filter(&self, types: Listed) -> String {
+    pub(in crate::queue) fn filter(&self, types: Listed) -> String {
         let (job_type, list) = (self.job_type(), self.at.types);
         match types {
             Listed::AllBut => {
@@ -242,7 +242,7 @@ impl Rows<'_> {
             "\n  and ((select cardinality({ids}::text[]) + cardinality({types}::text[]) + {small}::int8 = 0)\
              \n    or {id}::text <> all ({ids}::text[]){other_types}\
              \n    and ({small}::int8 = 0 or coalesce({is_small}, true)))",
-            id = self.b.p.id(),
+            id = self.b.id(),
         )
     }
 }

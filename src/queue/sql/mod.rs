@@ -8,7 +8,7 @@ mod plain;
 mod statements;
 mod template;
 
-use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape};
+use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape, WorkSql};
 use crate::text::quote_literal;
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
@@ -36,7 +36,7 @@ pub(super) struct Types {
 
 /// Describes a plain table in SQL.
 pub(super) fn plain_library(p: &Profile, types: &Types, shape: &Shape) -> Library {
-    let mut library = Builder { p, types }.as_library();
+    let mut library = Builder { p, types, work: None }.as_library();
     let mut layout = p.plain_layout();
     for role in [Role::HeartbeatAt, Role::UpdatedAt] {
         let column = p.layout.as_ref().and_then(|stated| shape.column(stated.column(role)?));
@@ -93,9 +93,15 @@ impl Types {
 pub(super) struct Builder<'a> {
     pub p: &'a Profile,
     pub types: &'a Types,
+    /// For a worker's statements, if the profile has no `fencing` with a lease.
+    pub work: Option<&'a WorkSql>,
 }
 
 impl Builder<'_> {
+    pub(super) fn id(&self) -> String {
+        self.work.map_or_else(|| self.p.id(), |work| work.id.clone())
+    }
+
     pub(super) fn state(&self, value: &str) -> String {
         // The cast is for enums: they accept a literal, but not the text that a CASE returns.
         format!("{}::{}", quote_literal(value), self.types.status)
@@ -124,6 +130,6 @@ impl Builder<'_> {
         } else {
             String::new()
         };
-        format!("t.ctid = {from}.at and {} = {from}.id{part}", self.p.id())
+        format!("t.ctid = {from}.at and {} = {from}.id{part}", self.id())
     }
 }

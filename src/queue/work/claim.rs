@@ -294,7 +294,7 @@ impl Queue {
                 is_payload_missing: line.is_true(14),
                 key: text(4),
                 // If the table counts failures rather than claims, add 1 for this attempt.
-                attempt: match self.inner.profile.attempts_count {
+                attempt: match self.work_profile().attempts_count {
                     crate::queue::profile::AttemptsCount::Claims => attempts,
                     crate::queue::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),
                 },

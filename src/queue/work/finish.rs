@@ -1,7 +1,7 @@
 //! Finishes, renews or defers claimed jobs. Each statement checks the lease, so a job that another worker has taken
 //! over is left unchanged and reported as lost.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use crate::model::ErrorDetails;
@@ -39,6 +39,8 @@ pub struct Finished {
     pub busy: Vec<String>,
     /// Unchanged, because the server rejects this row (a constraint or a trigger).
     pub refused: Vec<(String, ErrorDetails)>,
+    /// The new tokens by id, in a table where a renewal changes them.
+    pub new_tokens: HashMap<String, String>,
 }
 
 impl Finished {
@@ -49,6 +51,7 @@ impl Finished {
         self.lost.extend(other.lost);
         self.busy.extend(other.busy);
         self.refused.extend(other.refused);
+        self.new_tokens.extend(other.new_tokens);
         self
     }
 }
@@ -95,7 +98,7 @@ impl Queue {
         sql: &str,
         failures: &[Failure],
     ) -> Result<Finished, Error> {
-        if !self.profile().has_fixed_run_at() {
+        if self.work_sql().map_or(!self.profile().has_fixed_run_at(), |work| work.holds_delays) {
             return self.write_failures(session, sql, failures).await;
         }
         // The delays come first, because a claim on another session sees the jobs as soon as they're written.
@@ -203,7 +206,15 @@ impl Queue {
         let args: Vec<Arg<'_>> = pairs.iter().chain(more).copied().collect();
         let lines = session.query_prepared(sql, &args).await?;
         let changed = lines.iter().filter_map(|line| Some((line.number(0)?, line.is_true(1))));
-        self.sort_outcomes(session, still, claims, changed.collect()).await
+        let mut finished = self.sort_outcomes(session, still, claims, changed.collect()).await?;
+        for line in &lines {
+            if let Some(token) = line.cell(2)
+                && let Some((id, _)) = line.number(0).and_then(|place| claim_at(place, claims))
+            {
+                finished.new_tokens.insert(id.clone(), token.to_owned());
+            }
+        }
+        Ok(finished)
     }
 
     /// Groups a batch by outcome. `changed` has each changed job's 1-based position, and whether the job has now failed

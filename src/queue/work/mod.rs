@@ -14,6 +14,7 @@ mod reconnects;
 mod scratch;
 mod sql;
 mod steps;
+mod terms;
 mod unclaimable;
 
 pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue, compare_ids};

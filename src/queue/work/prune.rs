@@ -23,7 +23,9 @@ impl Queue {
     /// Why a retention period can't be applied to this queue. `None` if it can.
     pub fn retention_problem(&self) -> Option<&'static str> {
         let Profile { columns, states: s, .. } = self.profile();
-        if columns.finished_at.is_none() && columns.done_at.is_none() {
+        if self.profile().library.is_some() {
+            Some("its profile has no fencing, or its times aren't in the server's zone")
+        } else if columns.finished_at.is_none() && columns.done_at.is_none() {
             Some("its profile names no finished_at and no done_at")
         } else if columns.created_at.is_none() {
             // Without it, the scan for old jobs wouldn't know where to stop.

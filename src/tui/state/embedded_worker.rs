@@ -77,7 +77,7 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
 
 /// Whether a worker could serve the queue on the screen, or has others to serve.
 pub(in crate::tui) fn can_work_here(app: &App) -> bool {
-    !app.setup.worker_queues.is_empty() || app.facts().is_none_or(|facts| facts.library.is_none())
+    !app.setup.worker_queues.is_empty() || app.facts().is_none_or(QueueFacts::allows_worker)
 }
 
 /// The queues that the person or the configuration chose, or else the one on the screen. The error says why the
@@ -91,12 +91,12 @@ fn queues_to_serve(app: &App) -> Result<Vec<String>, Vec<String>> {
         None => return Err(vec!["No queue is shown yet.".to_owned()]),
     };
     for name in &names {
-        let why = match known.iter().find(|facts| facts.name == *name).map(|facts| &facts.library) {
-            Some(None) => continue,
-            Some(Some(library)) => format!("Only {library}'s own workers can run the jobs of {name}."),
+        let why = match known.iter().find(|facts| facts.name == *name) {
+            Some(facts) if facts.allows_worker() => continue,
+            Some(facts) => why_refused(app, facts),
             None => format!("This dashboard has no queue {}.", clean(name)),
         };
-        let advice = match known.iter().find(|facts| facts.library.is_none()) {
+        let advice = match known.iter().find(|facts| facts.allows_worker()) {
             _ if is_chosen => Some(format!("Correct {HOW_TO_CHOOSE}.")),
             Some(other) => {
                 Some(format!("Switch to a queue that pgwake can work on, such as {}.", other.name))
@@ -106,6 +106,20 @@ fn queues_to_serve(app: &App) -> Result<Vec<String>, Vec<String>> {
         return Err([why].into_iter().chain(advice).collect());
     }
     Ok(names)
+}
+
+fn why_refused(app: &App, facts: &QueueFacts) -> String {
+    let name = &facts.name;
+    if let Some(why) = facts.work.as_ref().and_then(|work| work.refusal.as_ref()) {
+        let key = app.keys().key_text(Action::Table);
+        return format!(
+            "A worker can't run the jobs of {name}: {why}. Press {key} to see how the table is read."
+        );
+    }
+    format!(
+        "Only {}'s own workers can run the jobs of {name}.",
+        facts.library.as_deref().unwrap_or_default()
+    )
 }
 
 fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
@@ -118,6 +132,12 @@ fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
     if let Some(command) = &app.setup.runs {
         lines.push(format!("For each job it runs: {command}"));
         lines.push("This is real work: exit status 0 marks the job as done.".to_owned());
+    }
+    let known = app.world.server.iter().flat_map(|server| &server.queues);
+    for facts in known.filter(|facts| queues.contains(&facts.name)) {
+        for caveat in facts.work.iter().flat_map(|work| &work.caveats) {
+            lines.push(if queues.len() > 1 { format!("{}: {caveat}", facts.name) } else { caveat.clone() });
+        }
     }
     lines.push(format!("Handler: {handler}. Press w again to stop it."));
     let intent = Some(Intent::StartWorker { queues });

@@ -1,7 +1,8 @@
 //! A table and how pgwake reads it. A person can correct that, and save it as a profile.
 
 use super::channel::Statements;
-use super::guess::{self, Reading, choose_fencing};
+use super::fencing::choose_fencing;
+use super::guess::{self, Reading};
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
@@ -257,7 +258,7 @@ impl Draft {
                     .to_owned(),
             ),
             None if key == "fencing" && layout.fencing.is_some() => {
-                Some("With this key, pgwake's workers can claim the jobs.".to_owned())
+                Some("How pgwake's workers know that a job is still theirs.".to_owned())
             }
             _ => None,
         };

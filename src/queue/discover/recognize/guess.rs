@@ -3,19 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::clocks::{self, is_too_small, units_of};
+use super::fencing::choose_fencing;
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
 use super::retries::{MANY_ATTEMPTS, PARTLY_RETRIED};
 use super::sample::{Group, Sample};
 use super::states::{LOCKS, USUAL, Words, known_words, missing_usual_words};
-use crate::model::{Fencing, JobState};
-use crate::queue::profile::{
-    AttemptsCount, Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state,
-};
+use crate::model::JobState;
+use crate::queue::profile::{Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state};
 use crate::text::quote_literal;
 
 const ALIKE: &str = "the table doesn't distinguish running jobs from those that wait for a later time";
-const LATE_RESULT: &str = "A late result of the old worker is ignored only if your workers check their lease \
-                           when they finish a job.";
 
 /// A layout, and the evidence for its parts.
 #[derive(Clone, Debug, Default)]
@@ -451,52 +448,4 @@ fn limit_in_index(shape: &Shape, attempts: &Column) -> Option<i64> {
             after.strip_prefix("<= ").map(|n| (1, n)).or(after.strip_prefix("< ").map(|n| (0, n)))?;
         number.split(')').next()?.parse::<i64>().ok()?.checked_add(more)
     })
-}
-
-/// Sets `fencing` if pgwake's workers could use the table, and takes it away otherwise.
-pub(super) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
-    let is_of = |role, kinds: &[Kind]| {
-        layout
-            .column(role)
-            .and_then(|name| shape.column(name))
-            .is_none_or(|c| kinds.contains(&c.kind) && !c.not_null)
-    };
-    let has_lease = layout.has(Role::LockedUntil)
-        && (layout.has(Role::LockedBy) || layout.has(Role::LeaseToken))
-        && is_of(Role::LockedUntil, &[Kind::Timestamptz, Kind::Timestamp])
-        && is_of(Role::LockedBy, &[Kind::Text])
-        && is_of(Role::LeaseToken, &[Kind::Text, Kind::Uuid]);
-    let has_plain_times = layout
-        .roles()
-        .filter(|(role, _)| role.is_time())
-        .all(|(_, name)| shape.column(name).is_some_and(|column| column.kind.is_time()));
-    let has_one_word =
-        [JobState::Ready, JobState::Running].iter().all(|state| layout.words(*state).len() == 1);
-    let is_simple = !layout.has(Role::DeletedAt)
-        && layout.conditions == Default::default()
-        && layout.unknown.is_empty();
-    if !(has_lease && has_plain_times && has_one_word && is_simple && layout.lacks_for_work().is_empty()) {
-        (layout.fencing, layout.attempts_count) = (None, None);
-        return;
-    }
-    layout.usual_words.clear();
-    // The state column says all that these would.
-    layout.columns.retain(|role, _| !matches!(role, Role::FailedAt | Role::CancelledAt));
-    if let Some(locked_at) = layout.columns.remove(&Role::LockedAt) {
-        layout.columns.entry(Role::StartedAt).or_insert(locked_at);
-    }
-    // An outbox counts recorded failures only, and an expired message keeps its place.
-    let counts_failures =
-        layout.has(Role::DoneAt) || layout.column(Role::Attempts).is_some_and(|c| fits(c, "retr fail"));
-    let count = if counts_failures { AttemptsCount::Failures } else { AttemptsCount::Claims };
-    let count = *layout.attempts_count.get_or_insert(count);
-    let fencing = match (layout.has(Role::LeaseToken), layout.has(Role::Attempts)) {
-        (true, _) => Fencing::Token,
-        (false, true) if count == AttemptsCount::Claims => Fencing::HolderAttempts,
-        _ => Fencing::None,
-    };
-    if layout.fencing.is_none() && fencing != Fencing::None {
-        layout.late_result = Some(LATE_RESULT.to_owned());
-    }
-    layout.fencing.get_or_insert(fencing);
 }

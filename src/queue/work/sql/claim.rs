@@ -3,14 +3,14 @@
 //! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
 //! `docs/sql` shows the finished statements.
 
-use crate::queue::profile::AttemptsCount;
+use crate::queue::profile::{AttemptsCount, Role};
 use crate::queue::sql::{Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 use crate::text::{quote_ident, quote_literal};
 
 const LEASE_END: &str = "now() + make_interval(secs => $3)";
 
 /// A claim's other parameters are $2 holder, $3 lease in seconds and $5 token.
-const CLAIM: Params = Params {
+pub(super) const CLAIM: Params = Params {
     limit: "$1",
     mark: "$4",
     ids: "$6",
@@ -19,7 +19,7 @@ const CLAIM: Params = Params {
     until: DUE_NOW,
     lock: " for no key update skip locked",
 };
-const EARLIEST: Params =
+pub(super) const EARLIEST: Params =
     Params { limit: "1", mark: "$1", ids: "$2", types: "$3", small: "$4", until: "< 'infinity'", lock: "" };
 
 /// A method of [`Rows`] that chooses jobs.
@@ -75,14 +75,23 @@ impl Builder<'_> {
         if let Some(expiries) = &p.columns.expiries {
             set.push(format!("{} = {} + d.expired::int", quote_ident(expiries), p.t(expiries)));
         }
+        self.claim_statement(due_rows, &set, &self.set_given_up())
+    }
+
+    pub(super) fn claim_statement(
+        &self,
+        due_rows: &str,
+        set: &[String],
+        set_given_up: &[String],
+    ) -> String {
         let sql = format!(
             include_str!("claim/claim_due.sql"),
             due_rows = nested(due_rows, 2),
-            table = p.relation(),
+            table = self.p.relation(),
             set_claimed = set.join(",\n      "),
             is_same_row = self.is_at("d"),
             job_columns = self.job_columns(),
-            set_given_up = self.set_given_up().join(",\n      "),
+            set_given_up = set_given_up.join(",\n      "),
             max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
         );
@@ -110,8 +119,9 @@ impl Builder<'_> {
         let (c, small) = (&self.p.columns, self.is_stored_small());
         let text = |column: &Option<String>| self.text_or_null(column.as_ref(), "text");
         let number = |column: &Option<String>| self.sent(column.as_ref());
+        let id = self.work.map_or_else(|| self.sent(Some(&c.id)), |work| format!("{}::text", work.id));
         [
-            format!("{} as id, {} as token", self.sent(Some(&c.id)), self.p.claim_token()),
+            format!("{id} as id, {} as token", self.returned_token()),
             format!("{} as job_type", text(&c.job_type)),
             format!("case when {small} then {} end as payload", text(&c.payload)),
             format!("{small} as small, {} as key", text(&c.key)),
@@ -142,6 +152,8 @@ impl Builder<'_> {
         set.extend(self.set(c.locked_until.as_ref(), &format!("(select {LEASE_END})")));
         set.extend(self.set(c.lease_token.as_ref(), "(select $5::uuid)"));
         set.extend(self.set(c.started_at.as_ref(), "now()"));
+        set.extend(self.touch(Role::HeartbeatAt));
+        set.extend(self.touch(Role::UpdatedAt));
         if p.attempts_count == AttemptsCount::Claims
             && let Some(attempts) = &c.attempts
         {
@@ -153,7 +165,7 @@ impl Builder<'_> {
     fn set_given_up(&self) -> Vec<String> {
         let (p, c) = (self.p, &self.p.columns);
         let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.failed))];
-        set.extend(p.clear_lease());
+        set.extend(self.end_lease());
         let mut why = "'lease expired on the last attempt'".to_owned();
         if let Some(expiries) = &c.expiries {
             let next = format!("{} + 1", p.t(expiries));

@@ -1,15 +1,15 @@
 //! Statements that finish, renew or give back claimed jobs. They find each job by primary key and change it only if the
 //! caller still holds the lease.
 
-use crate::queue::profile::{AttemptsCount, MAX_ATTEMPTS};
+use crate::queue::profile::{AttemptsCount, JOB_ID, MAX_ATTEMPTS, Role};
 use crate::queue::sql::Builder;
 use crate::text::{quote_ident, quote_literal};
 
 /// The SQL that follows `unnest(`: ids and tokens. `place` is the 1-based array position.
-const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
+pub(super) const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
 
 /// Like [`PAIRS`], with errors and delays.
-const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
+pub(super) const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
 
 /// Tolerance, in seconds, for adjustments to the server's clock since a claim.
 const CLOCK_STEP: u32 = 10;
@@ -23,15 +23,20 @@ impl Builder<'_> {
     /// Rows locked by another session are skipped, which also avoids deadlocks. Waiting for one row that somebody holds
     /// in an open transaction would let the whole batch's leases expire. For jobs missing from the result,
     /// [`Builder::still`] distinguishes locked rows from lost leases.
-    fn fenced(&self, change: &str, extra: &str, input: &str, gave_up: &str) -> String {
+    pub(super) fn fenced(&self, change: &str, extra: &str, input: &str, gave_up: &str) -> String {
         let p = self.p;
+        let new_token = if self.goes_by_version() {
+            format!(", {} as token", self.returned_token())
+        } else {
+            String::new()
+        };
         format!(
             "with held as materialized (\n  \
                select {place}, {id} as id, f.*\n  \
                from unnest({input} join {rel} t on {is_leased}{extra}\n  \
                {lock} of t skip locked\n\
              ), did as (\n  \
-               {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up\n\
+               {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up{new_token}\n\
              )\n\
              select * from did where {usual_path}",
             // A handler may have inserted a row with a foreign key to its job. That lock conflicts only with a delete.
@@ -40,7 +45,7 @@ impl Builder<'_> {
             place = self.place(),
             at = self.is_at("f"),
             rel = p.relation(),
-            id = p.id(),
+            id = self.id(),
             is_leased = self.is_leased("f.job", "f.token"),
         )
     }
@@ -49,6 +54,13 @@ impl Builder<'_> {
     fn is_leased(&self, id: &str, token: &str) -> String {
         let p = self.p;
         let (running, id_type) = (p.is_running_by_key(), &self.types.id);
+        if let Some(work) = self.work {
+            return format!(
+                "{} and {} = {token} and {running}",
+                work.by_id.replace(JOB_ID, id),
+                self.claim_token()
+            );
+        }
         format!("{} = {id}::{id_type} and {} = {token} and {running}", p.id(), p.claim_token())
     }
 
@@ -87,7 +99,7 @@ impl Builder<'_> {
     pub(super) fn set_done(&self) -> Vec<String> {
         let c = &self.p.columns;
         let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&self.p.states.done))];
-        set.extend(self.p.clear_lease());
+        set.extend(self.end_lease());
         set.extend(self.set(c.finished_at.as_ref(), "now()"));
         set.extend(self.set(c.done_at.as_ref(), "now()"));
         set
@@ -107,7 +119,7 @@ impl Builder<'_> {
             self.state(&p.states.failed),
             self.state(&p.states.ready)
         )];
-        set.extend(p.clear_lease());
+        set.extend(self.end_lease());
         if p.attempts_count == AttemptsCount::Failures
             && let Some(attempts) = &c.attempts
         {
@@ -137,7 +149,7 @@ impl Builder<'_> {
         let c = &p.columns;
         let mut status = self.state(&p.states.ready);
         let mut gave_up = "false".to_owned();
-        let mut set = p.clear_lease();
+        let mut set = self.end_lease();
         if p.attempts_count == AttemptsCount::Claims
             && let Some(attempts) = &c.attempts
         {
@@ -182,7 +194,7 @@ impl Builder<'_> {
         let p = self.p;
         let c = &p.columns;
         let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.ready))];
-        set.extend(p.clear_lease());
+        set.extend(self.end_lease());
         set.extend(self.set(c.started_at.as_ref(), "null"));
         // If holder and attempt number act as the fencing token, a number must not be reused, so there is no refund.
         if p.attempts_count == AttemptsCount::Claims
@@ -213,20 +225,29 @@ impl Builder<'_> {
             ),
             (None, None) => return String::new(),
         };
+        let is_taken = format!(
+            "{until} <= now() + make_interval(secs => $6)\n    \
+             and {until} >= now() + make_interval(secs => $6 - $5 - {CLOCK_STEP}) and {taken}"
+        );
+        self.give_back_where(&is_taken, &self.set_given_back("1"))
+    }
+
+    /// Gives back the running jobs that meet a condition, and counts them.
+    pub(super) fn give_back_where(&self, is_taken: &str, set: &[String]) -> String {
+        let p = self.p;
         format!(
             "with held as materialized (\n  \
                select {place}, {id} as id\n  from {rel} t\n  \
-               where {running} and {until} <= now() + make_interval(secs => $6)\n    \
-                 and {until} >= now() + make_interval(secs => $6 - $5 - {CLOCK_STEP}) and {taken}\n  \
+               where {running} and {is_taken}\n  \
                for no key update of t\n\
              ), did as (\n  {update} held f\n  where {at}\n  returning 1\n)\n\
              select count(*)::text from did where {usual_path}",
             usual_path = self.usual_path_for_triggers(),
             place = self.place(),
-            id = p.id(),
+            id = self.id(),
             rel = p.relation(),
             running = p.is_running(),
-            update = self.update(&self.set_given_back("1")),
+            update = self.update(set),
             at = self.is_at("f"),
         )
     }
@@ -247,7 +268,13 @@ impl Builder<'_> {
         )
     }
 
-    fn is_alive(&self) -> String {
+    pub(super) fn is_alive(&self) -> String {
+        if let Some(work) = self.work {
+            return work
+                .lease_end
+                .as_ref()
+                .map_or_else(String::new, |end| format!(" and not {}", end.is_over));
+        }
         self.p
             .columns
             .locked_until
@@ -257,7 +284,8 @@ impl Builder<'_> {
 
     pub(super) fn renew(&self) -> String {
         let Some(until) = &self.p.columns.locked_until else { return String::new() };
-        let set = vec![format!("{} = now() + make_interval(secs => $3)", quote_ident(until))];
+        let mut set = vec![format!("{} = now() + make_interval(secs => $3)", quote_ident(until))];
+        set.extend(self.touch(Role::HeartbeatAt));
         let alive = self.is_alive();
         self.fenced(&self.update(&set), &alive, PAIRS, "false")
     }

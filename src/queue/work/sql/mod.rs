@@ -3,8 +3,10 @@
 mod claim;
 mod enqueue;
 mod finish;
+mod layout;
 mod prune;
 
+use crate::queue::profile::Role;
 use crate::queue::sql::{Builder, Listed, Statements};
 use crate::text::{quote_ident, quote_literal};
 use claim::Choice;
@@ -68,6 +70,45 @@ impl Builder<'_> {
              and g.tgname <> 'pgwake_plain_sql'))) is not null",
             quote_literal(&self.p.relation())
         )
+    }
+
+    /// What ties a worker's statements to its claim.
+    fn claim_token(&self) -> String {
+        match self.work {
+            Some(work) => work.token.clone().unwrap_or_else(|| "t.xmin::text".to_owned()),
+            None => self.p.claim_token(),
+        }
+    }
+
+    /// Whether the token is the row's version, which every update changes.
+    fn goes_by_version(&self) -> bool {
+        self.work.is_some_and(|work| work.token.is_none())
+    }
+
+    /// The token in a RETURNING list. A row that has moved to another partition can't return its `xmin`.
+    fn returned_token(&self) -> String {
+        if self.goes_by_version() && self.types.is_partitioned {
+            return "(txid_current() % 4294967296)::text".to_owned();
+        }
+        self.claim_token()
+    }
+
+    /// Sets the heartbeat or `updated_at` of a plain profile to now.
+    fn touch(&self, role: Role) -> Option<String> {
+        let layout = self.p.layout.as_ref()?;
+        let column = layout.all(role).first()?;
+        let is_shared = layout.roles().any(|(other, name)| other != role && name == column);
+        if is_shared || self.types.integers.contains(column) {
+            return None;
+        }
+        self.set(Some(column), "now()")
+    }
+
+    /// The SET items for every end of a lease.
+    fn end_lease(&self) -> Vec<String> {
+        let mut set = self.p.clear_lease();
+        set.extend(self.touch(Role::UpdatedAt));
+        set
     }
 
     /// An item of a SET list. `None` if there's no such column, or if it records when the job was created.

@@ -1,0 +1,126 @@
+//! Puts the pieces of a [`WorkSql`] into the worker's statements. Parameters and results are those of a plain profile.
+//!
+//! Every claim starts at the first job and ignores the mark, because a due time may be null or missing.
+
+use super::claim::{CLAIM, EARLIEST};
+use super::finish::{FAILURES, PAIRS};
+use crate::queue::profile::{JOB_ID, WorkSql};
+use crate::queue::sql::{Builder, Listed, PICK, Params, Statements};
+
+impl Builder<'_> {
+    pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
+        let done = self.update(&work.set_done);
+        let remove = format!("delete from {} t using", self.p.relation());
+        let is_it = format!("{} and {}", is_claimable(work), work.by_id.replace(JOB_ID, CLAIM.ids));
+        let one = self.layout_rows(work, &CLAIM, &is_it, "false");
+        let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut);
+        let waiting_types = self.layout_claim(work, &work.is_ready, Listed::Only);
+        Statements {
+            claim: self.layout_claim(work, &is_claimable(work), Listed::AllBut),
+            claim_types: self.layout_claim(work, &is_claimable(work), Listed::Only),
+            claim_due_at: prepared_apart(&waiting),
+            claim_due_at_types: prepared_apart(&waiting_types),
+            claim_waiting: waiting,
+            claim_waiting_types: waiting_types,
+            claim_one: self.claim_statement(&one, &work.set_claimed, &work.set_given_up),
+            undo_claim: self.layout_undo_claim(work),
+            payload: self.payload(),
+            pick: self.layout_pick(work, Listed::AllBut),
+            pick_types: self.layout_pick(work, Listed::Only),
+            earliest: self.layout_earliest(work, Listed::AllBut),
+            earliest_types: self.layout_earliest(work, Listed::Only),
+            earliest_waiting: self.layout_earliest(work, Listed::AllBut),
+            earliest_waiting_types: self.layout_earliest(work, Listed::Only),
+            done: self.finish(&done),
+            done_at_once: self.finish_at_once(&done),
+            failed: self.fenced(&self.update(&work.set_failed), "", FAILURES, &self.p.is_failed()),
+            defer: self.fenced(&self.update(&work.set_deferred), "", FAILURES, "false"),
+            give_back: self.finish(&self.update(&work.set_given_back)),
+            renew: self.layout_renew(work),
+            still: self.still(false),
+            still_alive: self.still(true),
+            remove: self.finish(&remove),
+            remove_at_once: self.finish_at_once(&remove),
+            ..others
+        }
+    }
+
+    fn layout_claim(&self, work: &WorkSql, state: &str, types: Listed) -> String {
+        let is_wanted = format!("{state}{}", self.rows("", &CLAIM).filter(types));
+        let suspect =
+            if work.lease_end.is_some() { self.p.is_suspect_when_expired() } else { "false".to_owned() };
+        let rows = self.layout_rows(work, &CLAIM, &is_wanted, &format!("({suspect}) is true"));
+        self.claim_statement(&rows, &work.set_claimed, &work.set_given_up)
+    }
+
+    fn layout_pick(&self, work: &WorkSql, types: Listed) -> String {
+        let is_wanted = is_claimable(work) + &self.rows("", &PICK).filter(types);
+        format!("select r.id::text from (\n{}) r", self.layout_rows(work, &PICK, &is_wanted, "false"))
+    }
+
+    fn layout_rows(&self, work: &WorkSql, at: &Params, is_wanted: &str, suspect: &str) -> String {
+        let expired = format!("({}) is true", is_expired(work));
+        format!(
+            include_str!("claim/layout_rows.sql"),
+            place = self.place(),
+            id = work.id,
+            due = work.due,
+            expired = expired,
+            timed = work.is_timed,
+            exhausted = work.is_exhausted,
+            suspect = suspect,
+            lease_end = work.lease_end.as_ref().map_or("0", |end| &end.time),
+            table = self.p.relation(),
+            is_wanted = is_wanted,
+            order = work.order,
+            limit = at.limit,
+            lock = at.lock,
+        )
+    }
+
+    fn layout_earliest(&self, work: &WorkSql, types: Listed) -> String {
+        format!(
+            include_str!("claim/layout_earliest.sql"),
+            table = self.p.relation(),
+            filter = self.rows("", &EARLIEST).filter(types),
+            is_ready = work.is_ready,
+            is_later = work.is_later,
+            due = work.due,
+            order = work.order,
+            lease_end = work.lease_end.as_ref().map_or("null", |end| &end.time),
+            is_leased = work.lease_end.as_ref().map_or("false", |end| &end.is_leased),
+        )
+    }
+
+    /// With nothing to write, a renewal only checks that the jobs are still the worker's.
+    fn layout_renew(&self, work: &WorkSql) -> String {
+        if work.set_renewed.is_empty() {
+            return prepared_apart(&self.still(false));
+        }
+        self.fenced(&self.update(&work.set_renewed), &self.is_alive(), PAIRS, "false")
+    }
+
+    fn layout_undo_claim(&self, work: &WorkSql) -> String {
+        let is_own = work.is_own.as_deref().unwrap_or("false");
+        self.give_back_where(
+            &format!("{is_own} and {}::text <> all ($3::text[])", work.id),
+            &work.set_given_back,
+        )
+    }
+}
+
+fn is_expired(work: &WorkSql) -> String {
+    match &work.lease_end {
+        Some(end) => format!("{} and {}", end.is_leased, end.is_over),
+        None => "false".to_owned(),
+    }
+}
+
+fn is_claimable(work: &WorkSql) -> String {
+    format!("({} or {})", work.is_ready, is_expired(work))
+}
+
+/// A session knows its prepared statements by their text, so the same one with other parameters needs another text.
+fn prepared_apart(sql: &str) -> String {
+    format!("{sql} /* with other parameters */")
+}

@@ -1,0 +1,87 @@
+//! Whether pgwake's worker can serve a queue, and on which terms.
+
+use crate::model::WorkFacts;
+use crate::queue::Queue;
+use crate::queue::profile::{HAVE_USUAL_WORDS, Profile, Role, WorkSql};
+use crate::text::clean;
+
+impl Queue {
+    pub(super) fn work_sql(&self) -> Option<&WorkSql> {
+        self.inner.completed.work.sql()
+    }
+
+    /// The profile with the columns and words that a worker uses.
+    pub(crate) fn work_profile(&self) -> &Profile {
+        self.work_sql().map_or(self.profile(), |work| &work.profile)
+    }
+
+    /// Why the profile doesn't let a worker serve the queue. `None` if it does.
+    pub(crate) fn work_refusal(&self) -> Option<String> {
+        let profile = self.profile();
+        if profile.has_lease() || self.work_sql().is_some() {
+            return None;
+        }
+        if profile.is_guessed() {
+            return self.why_read_only();
+        }
+        if let Some(why) = self.inner.completed.work.refusal() {
+            return Some(why.to_owned());
+        }
+        Some(match profile.library_name() {
+            None => "its profile has no lease columns".to_owned(),
+            Some(_) if profile.is_of_application() => {
+                "its profile is in SQL, and a worker needs one that names a state column and its words"
+                    .to_owned()
+            }
+            Some(library) => {
+                format!("only {library}'s own workers can claim its jobs; pgwake can watch them")
+            }
+        })
+    }
+
+    pub(crate) fn has_heartbeat_column(&self) -> bool {
+        self.work_profile().layout.as_ref().is_some_and(|layout| layout.has(Role::HeartbeatAt))
+    }
+
+    /// Whether the rows show which worker has claimed them.
+    pub(crate) fn finds_lost_claims(&self) -> bool {
+        self.work_sql().is_none_or(|work| work.is_own.is_some())
+    }
+
+    /// What a person should know before a worker starts.
+    pub(crate) fn work_caveats(&self) -> Vec<String> {
+        let Some(work) = self.work_sql() else { return Vec::new() };
+        let mut caveats = Vec::new();
+        if work.lease_end.is_none() {
+            caveats.push(
+                "The table has no lease end, so the worker claims only waiting jobs and never takes over a running one. \
+                 If pgwake is killed, its jobs stay running until somebody releases them. An orderly stop gives them back."
+                    .to_owned(),
+            );
+        }
+        if work.token.is_none() {
+            caveats.push("If anything changes a running job's row, its result isn't recorded.".to_owned());
+        }
+        let mut words = Vec::new();
+        if let (Some(saved), Some(used)) = (&self.profile().layout, &work.profile.layout) {
+            for state in HAVE_USUAL_WORDS.into_iter().filter(|state| saved.words(*state).is_empty()) {
+                words.extend(used.words(state).iter().map(|word| format!("'{}'", clean(word))));
+            }
+        }
+        if !words.is_empty() {
+            caveats.push(format!(
+                "Where the profile has no word for a state, the worker writes a usual one that rows have, or else {}.",
+                words.join(", ")
+            ));
+        }
+        caveats
+    }
+
+    pub(in crate::queue) fn work_facts(&self) -> Option<WorkFacts> {
+        let profile = self.profile();
+        if profile.has_lease() || !profile.is_of_application() {
+            return None;
+        }
+        Some(WorkFacts { refusal: self.work_refusal(), caveats: self.work_caveats() })
+    }
+}

@@ -1,0 +1,170 @@
+//! pgwake's worker drains hand-written tables whose profiles have no `fencing`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use pgwake::config::WorkerSettings;
+use pgwake::model::Event;
+use pgwake::queue::profile::Profile;
+use pgwake::queue::{ClaimRequest, Job};
+use pgwake::worker::{self, Handler, HandlerError, Setup, Stop};
+
+use crate::own_table::Own;
+use crate::program::{self, Ran};
+use crate::support::queue::{LONG, conninfo, open_profile, session};
+use crate::support::{DEADLINE, wait_until};
+
+const BARE: &str = "create table tasks (id serial primary key, status text not null default 'new');";
+const WORDS: &str = "states = { ready = ['new', 'again'], running = 'busy', done = 'ok', failed = 'bad' }";
+
+fn work(own: &Own, profile: &str, command: &[&str]) -> Ran {
+    let path = own.profile(&format!("table = 'tasks'\n{profile}"));
+    let args =
+        ["work", "-d", own.db.conninfo(), "--profile", &path, "--until-empty", "--concurrency", "2", "--"];
+    program::run(&[&args, command].concat(), &[], "")
+}
+
+/// Drains 60 jobs beside a worker in SQL, which takes up to 20 once pgwake has begun.
+async fn assert_each_runs_once(own: &Own, profile: &str, waits: &str, [running, done]: [&str; 2]) {
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let path = log.path().to_owned();
+    let client = own.db.connect().await;
+    let claim = format!(
+        "update tasks set status = '{running}'
+         where id = (select id from tasks where {waits} limit 1 for update skip locked) returning id::text"
+    );
+    let finish = format!("update tasks set status = '{done}' where id::text = $1");
+    let other = move || async move {
+        wait_until("a first job", DEADLINE, async || (path.metadata().unwrap().len() > 0).then_some(()))
+            .await;
+        let mut ids: Vec<String> = Vec::new();
+        while ids.len() < 20
+            && let Some(row) = client.query_opt(&claim, &[]).await.unwrap()
+        {
+            client.execute(&finish, &[&row.get::<_, &str>(0)]).await.unwrap();
+            ids.push(row.get(0));
+        }
+        ids
+    };
+    let command = ["sh", "-c", "echo $PGWAKE_JOB_ID >>$0; sleep 0.02", log.path().to_str().unwrap()];
+    let runtime = tokio::runtime::Handle::current();
+    let other = std::thread::spawn(move || runtime.block_on(other()));
+    let ran = work(own, profile, &command);
+    let mut ids = other.join().unwrap();
+    assert!(ran.out.contains("failed 0  lost 0"), "{ran:?}");
+    ids.extend(std::fs::read_to_string(log.path()).unwrap().lines().map(str::to_owned));
+    assert_eq!(ids.len(), 60, "{ran:?}");
+    ids.sort();
+    ids.dedup();
+    assert_eq!(ids.len(), 60);
+    assert_eq!(own.text(&format!("select count(*) from tasks where status = '{done}'")).await, "60");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_table_with_only_a_state_is_drained_and_its_running_job_is_left() {
+    let rows =
+        "insert into tasks (status) select unnest('{new,again}'::text[]) from generate_series(1, 30);
+                insert into tasks (status) values ('busy')";
+    let own = Own::new(&format!("{BARE} {rows}")).await;
+    assert_each_runs_once(&own, WORDS, "status = 'new'", ["busy", "ok"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn numbers_for_states_and_times_with_an_expired_lease() {
+    let sql = "
+create table tasks (id uuid primary key default gen_random_uuid(), status int2 default 0, due int8, ends int8, tries int);
+insert into tasks (due) select nullif(n % 2, 0) * 1e12 from generate_series(1, 59) n;
+insert into tasks (status, due, ends, tries) values (1, null, 1e12, 1), (1, null, 9e12, 1), (0, 9e12, null, 0), (0, null, null, 7)";
+    let profile = "states = { ready = 0, running = 1, done = 2, failed = 3 }
+columns = { run_at = 'due', locked_until = 'ends', attempts = 'tries' }
+times = { due = 'milliseconds', ends = 'milliseconds' }
+conditions = { failed = 't.tries >= 7' }";
+    assert_each_runs_once(&Own::new(sql).await, profile, "status = 0 and tries is null", ["1", "2"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_enum_with_markers_and_times_in_another_zone_has_its_columns_filled_in() {
+    let sql = "
+create type step as enum ('new', 'again', 'busy', 'ok', 'bad');
+create table tasks (id text primary key, status step default 'new', due timestamp, who varchar(16), took timestamp,
+  ended timestamp, broke timestamp, gone bool, updated_at timestamp, tries int default 0, most int default 2, error jsonb);
+insert into tasks (id, due, gone) select 'j' || n, now() at time zone 'UTC', n > 60 from generate_series(1, 62) n";
+    let own = Own::in_zone("America/New_York", sql).await;
+    let profile = format!(
+        "zone = 'UTC'\n{WORDS}\n[columns]\nrun_at = 'due'\nlocked_by = 'who'\nlocked_at = 'took'\ndone_at = 'ended'
+failed_at = 'broke'\ndeleted_at = 'gone'\nattempts = 'tries'\nmax_attempts = 'most'\nlast_error = 'error'"
+    );
+    assert_each_runs_once(&own, &profile, "status = 'new' and not gone", ["busy", "ok"]).await;
+    let is_filled = "(ended >= due and updated_at = ended and who is null and took is null) is true";
+    assert_eq!(own.text(&format!("select bool_and({is_filled}) from tasks where tries = 1")).await, "true");
+
+    own.execute("truncate tasks; insert into tasks (id, tries, most) values ('a', 0, 99), ('b', 1, 2)")
+        .await;
+    work(&own, &profile, &["false"]);
+    let row = "concat_ws(' ', status, error ? 'message', due > updated_at, broke is null)";
+    assert_eq!(
+        own.text(&format!("select string_agg({row}, ', ' order by id) from tasks")).await,
+        "new t t t, bad t f"
+    );
+}
+
+fn bare_profile() -> Profile {
+    Profile::parse(&format!("table = 'tasks'\n{WORDS}"), "tasks.toml").unwrap()
+}
+
+#[tokio::test]
+async fn a_result_is_dropped_after_a_release_and_another_claim() {
+    let own = Own::new(&format!("{BARE} insert into tasks values (1), (2)")).await;
+    let session = session(&own.db).await;
+    let queue = open_profile(&session, bare_profile()).await;
+    let jobs = queue.claim_with(&session, &ClaimRequest::new("w", 2, LONG)).await.unwrap().jobs;
+    let claims: Vec<_> = jobs.into_iter().map(|job| (job.id, job.token)).collect();
+    own.execute("update tasks set status = 'new' where id = 1").await;
+    own.execute("update tasks set status = 'busy' where id = 1").await;
+    assert_eq!(queue.renew(&session, &claims, LONG).await.unwrap().lost, ["1"]);
+    assert_eq!(queue.done(&session, &claims).await.unwrap().lost, ["1"]);
+    assert_eq!(own.text("select string_agg(status, ' ' order by id) from tasks").await, "busy ok");
+}
+
+struct Endless;
+
+impl Handler for Endless {
+    async fn handle(&self, _: Job) -> Result<(), HandlerError> {
+        std::future::pending().await
+    }
+}
+
+#[tokio::test]
+async fn the_heartbeat_stays_fresh_and_a_stop_gives_the_job_back() {
+    let more = "alter table tasks add heartbeat_at timestamptz, add updated_at timestamptz; insert into tasks values (1)";
+    let own = Own::new(&format!("{BARE} {more}")).await;
+    let setup = Setup {
+        name: "w".to_owned(),
+        conninfo: conninfo(own.db.conninfo()),
+        profiles: vec![bare_profile()],
+        settings: WorkerSettings {
+            lease: Duration::from_secs(1),
+            grace: Duration::ZERO,
+            ..WorkerSettings::default()
+        },
+        until_empty: false,
+    };
+    let (stop, stopped) = Stop::new();
+    let worker = tokio::spawn(worker::run(setup, Endless, None, Arc::new(|_: Event| {}), stopped));
+    let beaten = "select count(*) from tasks where heartbeat_at > updated_at + interval '1 s'";
+    wait_until("several heartbeats", DEADLINE, async || (own.text(beaten).await == "1").then_some(()))
+        .await;
+    stop.stop();
+    assert_eq!(worker.await.unwrap().unwrap().given_back, 1);
+    assert_eq!(own.text("select status from tasks").await, "new");
+}
+
+#[tokio::test]
+async fn a_missing_word_is_named_unless_a_usual_one_may_stand_in() {
+    let own = Own::new(&format!("{BARE} insert into tasks values (1, 'new'), (2, 'errored')")).await;
+    let profile = "states = { ready = 'new', running = 'busy', done = 'ok' }";
+    let ran = work(&own, profile, &["false"]);
+    assert!(ran.err.contains("no word for failed jobs"), "{ran:?}");
+    let ran = work(&own, &format!("usual_words = ['failed']\n{profile}"), &["false"]);
+    assert_eq!(own.text("select status from tasks where id = 1").await, "errored", "{ran:?}");
+}
