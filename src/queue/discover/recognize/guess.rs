@@ -426,9 +426,18 @@ impl<'a> Guesser<'a> {
         match (layout.column(Role::CreatedAt).map(str::to_owned), layout.has(Role::RunAt)) {
             (Some(created), false) => layout.add(Role::RunAt, &created),
             (Some(created), true) if may_be_unset => layout.add(Role::RunAtUnset, &created),
+            // Every retry gets a due time.
+            (None, true) if may_be_unset && do_only_retries_wait(layout) => {
+                let due = layout.all(Role::RunAt)[0].clone();
+                layout.add(Role::RunAtUnset, &due);
+            }
             _ => {}
         }
     }
+}
+
+fn do_only_retries_wait(layout: &Layout) -> bool {
+    matches!(layout.words(JobState::Ready), [word] if usual_state(word) == Some(JobState::Failed))
 }
 
 /// Lets no wait begin before its job was added.
