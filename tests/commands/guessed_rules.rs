@@ -121,3 +121,15 @@ async fn logs_and_steps_stay_closed_and_the_most_certain_queue_comes_first() {
     let names: Vec<Value> = own.queues(&[]).iter().map(|queue| queue["queue"].clone()).collect();
     assert_eq!(names, ["mail_queue", "avatar_jobs"]);
 }
+
+#[tokio::test]
+async fn rows_with_an_unexplained_end_are_unclear() {
+    let queue = read(
+        "create table pings (id serial primary key, error text, sent_at timestamptz, dismissed_at timestamptz);
+         create index on pings (id) where sent_at is null;
+         insert into pings (dismissed_at) values (null), (null), (now())",
+    )
+    .await;
+    assert_eq!(queue["ready"]["value"], 2);
+    assert_eq!(queue["ready"]["quality"], "at_least");
+}

@@ -337,6 +337,14 @@ impl<'a> Guesser<'a> {
         let mut unclear = Vec::new();
         let others = self.shape.columns.iter().filter(|column| names::may_take_rows_out(column));
         unclear.extend(others.filter(some_have).map(|column| column.marks(true)));
+        if !layout.has(Role::Status) {
+            for column in self.unused_times().filter(some_have) {
+                let some_lack_it = waiting.iter().any(|group| !group.marks.contains(&column.name));
+                if some_lack_it && names::is_unexplained_event(column) {
+                    unclear.push(column.marks(true));
+                }
+            }
+        }
         unclear.extend(self.lost_due_time(&waiting));
         let knows_failures = layout.has(Role::FailedAt)
             || layout.has(Role::MaxAttempts) && layout.has(Role::Attempts)

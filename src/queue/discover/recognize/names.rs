@@ -124,6 +124,17 @@ pub(super) fn may_take_rows_out(column: &Column) -> bool {
     (column.kind == Kind::Bool || column.kind.is_time() && starts_unset(column)) && fits(&column.name, OUT)
 }
 
+/// Whether it's the time of something that may have ended a job, such as `resolved_at`.
+pub(super) fn is_unexplained_event(column: &Column) -> bool {
+    let is_of_attempt = fits(&column.name, "attempt tried retr start")
+        || fits(&column.name, CREATED)
+        || is_lock_time(column);
+    starts_unset(column)
+        && fits(&column.name, "edat$ edon$ ed$ edtime$")
+        && !is_of_attempt
+        && !may_take_rows_out(column)
+}
+
 /// Gives roles to the columns. Without `with_status`, only marker columns say what state a row is in.
 pub(super) fn assign(shape: &Shape, with_status: bool) -> Layout {
     let (schema, table) = (Some(shape.schema.clone()), shape.table.clone());

@@ -73,6 +73,7 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
         (1, layout.has(Role::StartedAt) && layout.has(Role::FinishedAt)),
         (2, shape.code.iter().any(|code| fits(&code.text, "notify"))),
         (2, is_sent_later),
+        (3, has_index_of_undone_rows(shape, layout)),
         (5, is_claimed),
     ];
     let of_name = [
@@ -111,4 +112,11 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
         points: if lost == 0 { points.max(has_state * CLOSE) } else { points },
         doubt: against.first().map(|(.., why)| *why).or((points < SURE).then_some("few parts for workers")),
     }
+}
+
+/// Only a worker looks for the rows that aren't processed or sent often enough to need such an index.
+fn has_index_of_undone_rows(shape: &Shape, layout: &Layout) -> bool {
+    let Some(done) = layout.column(Role::DoneAt) else { return false };
+    let is_for_workers = is_sent(done) || fits(done, "process");
+    is_for_workers && layout.has(Role::LastError) && shape.predicates.iter().any(|sql| sql.contains(done))
 }
