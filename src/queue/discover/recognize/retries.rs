@@ -2,12 +2,10 @@
 
 use super::names::{fits, starts_unset};
 use super::sample::Group;
-use super::states::{Meaning, USUAL, Words};
+use super::states::{Meaning, PARTLY_RETRIED, USUAL, Words};
 use crate::model::JobState;
 use crate::queue::profile::{Role, literals, means_dead, means_retry, usual_state};
 
-/// The evidence for a word that means failed in some rows, and a retry in others.
-pub(super) const PARTLY_RETRIED: &str = "some of its rows are due again later";
 /// A job with this many attempts may have reached a limit that only the application knows.
 pub(super) const MANY_ATTEMPTS: i64 = 3;
 

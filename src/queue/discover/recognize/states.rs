@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::retries::PARTLY_RETRIED;
 use super::sample::{Group, Sample};
 use crate::model::JobState;
 use crate::queue::profile::{
@@ -18,6 +17,8 @@ const MAX_WORDS: usize = 40;
 pub(super) type Meaning = (Option<JobState>, &'static str);
 
 pub(super) const USUAL: &str = "a usual word";
+/// The evidence for a word that means failed in some rows, and a retry in others.
+pub(super) const PARTLY_RETRIED: &str = "some of its rows are due again later";
 
 /// Every word that the column is known to take.
 pub(super) fn known_words(shape: &Shape, status: &Column, sample: &Sample) -> Vec<String> {
