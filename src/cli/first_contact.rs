@@ -2,7 +2,7 @@
 
 use super::options::{hints, settings};
 use super::{Connect, Failure, print_err, print_warnings};
-use crate::postgres::{Conninfo, Error, Purpose, Session};
+use crate::postgres::{Conninfo, Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
 use crate::sampler::Setup;
@@ -14,7 +14,12 @@ const NAMED: usize = 5;
 
 /// A session for looking at tables. A locked table holds it up only briefly.
 pub(super) async fn connect(conninfo: &Conninfo) -> Result<Session, Error> {
-    let session = Session::connect(conninfo, Purpose::Stats).await?;
+    connect_sharing(conninfo, &Slots::default()).await
+}
+
+/// A session for looking at tables, on a connection of `slots` if no other is free.
+pub(super) async fn connect_sharing(conninfo: &Conninfo, slots: &Slots) -> Result<Session, Error> {
+    let session = slots.connect(conninfo, Purpose::Stats).await?;
     session.set(&[("lock_timeout", "'100ms'"), ("statement_timeout", "'3s'")]).await?;
     Ok(session)
 }

@@ -20,6 +20,17 @@ impl ErrorDetails {
     pub fn new(sqlstate: Option<&str>, message: impl ToString) -> Self {
         Self { sqlstate: sqlstate.map(str::to_owned), message: message.to_string() }
     }
+
+    /// Whether a login met a limit on connections. PgBouncer has one code for all its errors.
+    pub(crate) fn is_connection_limit(&self) -> bool {
+        match self.sqlstate.as_deref() {
+            Some("53300") => true,
+            Some("08P01") => {
+                ["no more connections", "connections exceeded"].iter().any(|it| self.message.contains(it))
+            }
+            _ => false,
+        }
+    }
 }
 
 impl std::fmt::Display for ErrorDetails {

@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 use crate::model::{Ended, Event, Note, Operation, Preview, Sink};
-use crate::postgres::{Conninfo, Error, Fields, Purpose, Session};
+use crate::postgres::{Conninfo, Error, Fields, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
 use crate::text::clean;
@@ -65,6 +65,7 @@ pub struct Operator {
     audit: Option<PathBuf>,
     sink: Arc<dyn Sink>,
     stopper: Stopper,
+    slots: Slots,
     /// The session, and its queues once they're needed.
     open: Option<(Session, Option<Vec<Queue>>)>,
 }
@@ -79,7 +80,22 @@ impl Operator {
         audit: Option<PathBuf>,
         sink: Arc<dyn Sink>,
     ) -> Self {
-        Self { conninfo, profiles, read_only, reason, audit, sink, stopper: Stopper::default(), open: None }
+        Self {
+            conninfo,
+            profiles,
+            read_only,
+            reason,
+            audit,
+            sink,
+            stopper: Stopper::default(),
+            slots: Slots::default(),
+            open: None,
+        }
+    }
+
+    /// Uses a connection of `slots` if no other is free.
+    pub(crate) fn sharing(self, slots: Slots) -> Self {
+        Self { slots, ..self }
     }
 
     pub(crate) fn set_profiles(&mut self, profiles: Vec<Profile>) {
@@ -179,8 +195,8 @@ impl Operator {
             return Err(Error::NotApplicable(format!("actions are off: {why}")).into());
         }
         let open = match self.open.take() {
-            Some(open) if can_write(&open.0).await => open,
-            old => match Session::connect(&self.conninfo, Purpose::Operator).await {
+            Some(open) if !self.slots.may_replace(&open.0) && can_write(&open.0).await => open,
+            old => match self.slots.connect(&self.conninfo, Purpose::Operator).await {
                 Ok(session) => (session, None),
                 // Connection slots may have run out. Keep the old session: even if read-only, it can end sessions.
                 Err(e) => old.filter(|(session, _)| session.ended().borrow().is_none()).ok_or(e)?,

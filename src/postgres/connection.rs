@@ -5,7 +5,7 @@
 
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::{Stream, StreamExt};
 use parking_lot::{Condvar, Mutex};
@@ -24,6 +24,13 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(1);
 /// How long the end of a runtime or of the program waits for sessions.
 const EXIT_LIMIT: Duration = Duration::from_millis(500);
 
+/// A backend counts against the limits on connections until its process has ended, which may take this long.
+const LINGERS: Duration = Duration::from_millis(500);
+/// It usually takes less than this.
+pub(crate) const USUALLY_LINGERS: Duration = Duration::from_millis(25);
+
+/// When this process last gave up a connection.
+pub(super) static LAST_CLOSED: Mutex<Option<Instant>> = Mutex::new(None);
 /// The runtime of each task.
 static TASKS: Mutex<Vec<runtime::Id>> = Mutex::new(Vec::new());
 static TASK_ENDED: Condvar = Condvar::new();
@@ -34,7 +41,7 @@ pub(super) type Messages = Pin<Box<dyn Stream<Item = Result<AsyncMessage, tokio_
 pub(super) struct Connection {
     pub ended: watch::Receiver<Option<ErrorDetails>>,
     inbox: Arc<OnceLock<Arc<Inbox>>>,
-    _on_drop: oneshot::Sender<()>,
+    on_drop: Mutex<Option<oneshot::Sender<()>>>,
 }
 
 impl Connection {
@@ -46,7 +53,7 @@ impl Connection {
         let (on_drop, dropped) = oneshot::channel();
         let (report_login, logged_in) = oneshot::channel();
         let inbox = Arc::<OnceLock<Arc<Inbox>>>::default();
-        let connection = Self { ended, inbox: inbox.clone(), _on_drop: on_drop };
+        let connection = Self { ended, inbox: inbox.clone(), on_drop: Mutex::new(Some(on_drop)) };
         let counted = CountedTask::new();
         // Boxed, so that its memory is freed after the login.
         let login = Box::pin(login);
@@ -56,7 +63,9 @@ impl Connection {
                 match login.await {
                     Ok((client, messages)) => {
                         let _ = report_login.send(Ok(client));
-                        read_messages(messages, &inbox).await
+                        let loss = read_messages(messages, &inbox).await;
+                        *LAST_CLOSED.lock() = Some(Instant::now());
+                        loss
                     }
                     Err(error) => {
                         let _ = report_login.send(Err(error));
@@ -80,11 +89,23 @@ impl Connection {
 
     /// Ends the session and waits until the socket is closed, at most [`CLOSE_LIMIT`].
     pub(super) async fn close(self, client: Client) {
-        let mut ended = self.ended.clone();
         drop(client);
-        drop(self);
+        self.hang_up().await;
+    }
+
+    /// Closes the socket within [`CLOSE_LIMIT`], even if a `Client` is left.
+    pub(super) async fn hang_up(&self) {
+        self.on_drop.lock().take();
+        let mut ended = self.ended.clone();
         let _ = ended.wait_for(Option::is_some).await;
     }
+}
+
+/// The pause before a login that met a limit is tried again. `None` if the connection that pgwake closed at `closed`
+/// can't be the reason.
+pub(crate) fn pause_for_lingering(closed: Option<Instant>) -> Option<Duration> {
+    let since = closed?.elapsed();
+    (since < LINGERS).then(|| since + USUALLY_LINGERS)
 }
 
 pub(super) fn connection_closed() -> ErrorDetails {

@@ -95,7 +95,12 @@ impl Error {
 
     /// Whether the server is there, but full or starting up.
     pub(crate) fn is_server_busy(&self) -> bool {
-        matches!(self.sqlstate(), Some(sqlstate::TOO_MANY_CONNECTIONS | sqlstate::CANNOT_CONNECT_NOW))
+        self.is_connection_limit() || self.sqlstate() == Some(sqlstate::CANNOT_CONNECT_NOW)
+    }
+
+    /// Whether the server, the role, the database or a pooler has no free connection.
+    pub(crate) fn is_connection_limit(&self) -> bool {
+        self.details().is_connection_limit()
     }
 
     pub fn details(&self) -> ErrorDetails {
@@ -286,7 +291,7 @@ pub(super) fn connect_hint(loss: &ErrorDetails, conninfo: &Conninfo) -> String {
         },
         (Some(sqlstate::INVALID_AUTHORIZATION), _) => "check the user name and the server's pg_hba.conf",
         (Some(sqlstate::INVALID_CATALOG), _) => "name an existing database with -d",
-        (Some("53300"), _) => {
+        (Some(sqlstate::TOO_MANY_CONNECTIONS), _) => {
             "the server has no free connection slot; end idle sessions or raise max_connections"
         }
         (Some("57P03"), _) => "the server is starting up or shutting down; try again in a moment",

@@ -20,6 +20,7 @@ use super::outages::{Outage, Outages};
 use super::probe::{describe_difference, share_a_backend};
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
+use super::slots::Slots;
 use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, Event, Listen, Phases, Sink, Wake};
 use crate::text::{channel_problem, clean, quote_ident};
@@ -88,6 +89,10 @@ const SECOND_SESSION_LIMIT: Duration = Duration::from_secs(2);
 /// a proxy or a limit ends every session immediately.
 const SHORT_SESSION: Duration = Duration::from_millis(500);
 
+/// At a limit on connections, a watch's listener pauses this many times longer. The server logs each refusal.
+const LIMIT_PAUSE_FACTOR: u32 = 10;
+const LONGEST_LIMIT_PAUSE: Duration = Duration::from_secs(30);
+
 /// Wake-ups that are kept for a slow subscriber.
 const WAKE_BUFFER: usize = 64;
 
@@ -95,20 +100,22 @@ impl Listener {
     /// Starts listening on a task of its own. Events go to `sink`.
     pub fn start(config: ListenConfig, sink: Arc<dyn Sink>) -> Self {
         let channels = watch::channel(config.channels.clone()).1;
-        Self::follow(config, channels, sink)
+        Self::follow(config, channels, None, sink)
     }
 
-    /// Starts listening, and switches to other channels whenever `channels` changes.
+    /// Starts listening, and switches to other channels whenever `channels` changes. It gives way to the sessions of `slots`.
     pub(crate) fn follow(
         config: ListenConfig,
         channels: watch::Receiver<Vec<String>>,
+        slots: Option<Slots>,
         sink: Arc<dyn Sink>,
     ) -> Self {
         let (set_state, state) = watch::channel(ListenState::Starting);
         let (wakes, _) = broadcast::channel(WAKE_BUFFER);
         let (paused, is_paused) = watch::channel(false);
         let outages = Arc::default();
-        let run = run(config, channels, sink, set_state, wakes.clone(), is_paused, Arc::clone(&outages));
+        let inputs = Inputs { channels, is_paused, slots };
+        let run = run(config, inputs, sink, set_state, wakes.clone(), Arc::clone(&outages));
         Self { state, wakes, paused, outages, task: tokio::spawn(run) }
     }
 
@@ -145,15 +152,29 @@ impl Drop for Listener {
     }
 }
 
+/// What steers the task from outside.
+struct Inputs {
+    channels: watch::Receiver<Vec<String>>,
+    is_paused: watch::Receiver<bool>,
+    /// `None` for a worker, which needs its wake-ups back as soon as possible.
+    slots: Option<Slots>,
+}
+
+/// Returns the refusal once the watch has no connection for its figures.
+async fn wait_for_shortage(shortage: &mut watch::Receiver<Option<ErrorDetails>>) -> Option<ErrorDetails> {
+    shortage.wait_for(Option::is_some).await.ok()?.clone()
+}
+
 async fn run(
     mut config: ListenConfig,
-    mut channels: watch::Receiver<Vec<String>>,
+    inputs: Inputs,
     sink: Arc<dyn Sink>,
     state: watch::Sender<ListenState>,
     wakes: broadcast::Sender<Wake>,
-    mut is_paused: watch::Receiver<bool>,
     outages: Arc<Mutex<Outages>>,
 ) {
+    let Inputs { mut channels, mut is_paused, slots } = inputs;
+    let mut shortage = slots.clone().unwrap_or_default().shortage();
     let mut generation = 0;
     let (mut backoff, mut short_sessions) = (Backoff::default(), Backoff::default());
     let mut since = Instant::now();
@@ -180,6 +201,7 @@ async fn run(
         let opened = tokio::select! {
             biased;
             _ = is_paused.wait_for(|paused| *paused) => continue,
+            Some(loss) = wait_for_shortage(&mut shortage) => Err(Error::Statement(loss)),
             opened = open_session(&config, since, check_for_pooler, &mut is_read_only) => opened,
         };
         match opened {
@@ -202,6 +224,7 @@ async fn run(
                         _ = is_paused.wait_for(|paused| *paused) => {
                             break (ErrorDetails::new(None, "closed while pgwake is suspended"), false);
                         }
+                        Some(loss) = wait_for_shortage(&mut shortage) => break (loss, false),
                         Ok(()) = channels.changed() => {}
                     }
                     config.channels = usable(&channels.borrow_and_update());
@@ -233,14 +256,21 @@ async fn run(
                 let _ = timeout(pause, is_paused.wait_for(|paused| *paused)).await;
             }
             Err(error) => {
-                let (loss, pause) = (error.details(), backoff.next_pause());
+                let loss = error.details();
+                let mut pause = backoff.next_pause();
+                if slots.is_some() && loss.is_connection_limit() {
+                    pause = (pause * LIMIT_PAUSE_FACTOR).min(LONGEST_LIMIT_PAUSE);
+                }
                 let (attempt, after_ms) = (backoff.attempts(), millis(pause));
                 if generation > 0 || attempt == 1 {
                     state.send_replace(ListenState::Down(loss.clone()));
                 }
                 sink.emit(Event::Listen(Listen::Retry { attempt, after_ms, loss }));
                 // `Listener::pause` cuts the backoff short, so that resuming reconnects immediately
-                let _ = timeout(pause, is_paused.wait_for(|paused| *paused)).await;
+                tokio::select! {
+                    _ = timeout(pause, is_paused.wait_for(|paused| *paused)) => {}
+                    Ok(()) = shortage.changed() => backoff = Backoff::default(),
+                }
             }
         }
     }

@@ -15,6 +15,7 @@ mod probe;
 mod query;
 mod session;
 mod session_settings;
+mod slots;
 mod tls;
 mod wakeup_counts;
 
@@ -22,7 +23,9 @@ mod wakeup_counts;
 pub use backoff::Backoff;
 #[doc(hidden)]
 pub use connect::wants_password;
-pub(crate) use connection::{let_sessions_end, wait_for_all_sessions};
+pub(crate) use connection::{
+    USUALLY_LINGERS, let_sessions_end, pause_for_lingering, wait_for_all_sessions,
+};
 #[doc(hidden)]
 pub use conninfo::{
     ChannelBinding, Endpoint, Host, Roots, Secret, Setting, Source, SslMode, TargetSessionAttrs, Tls,
@@ -46,6 +49,7 @@ pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use session::{DEADLINE, Param};
 #[doc(hidden)]
 pub use session::{Purpose, Session};
+pub(crate) use slots::Slots;
 
 /// Oldest supported major version: the first with CREATE OR REPLACE TRIGGER.
 pub(crate) const OLDEST_SERVER: u32 = 14;

@@ -69,7 +69,7 @@ impl Session {
             return self.run_in_transaction(&guard.to_sql(), None, sql, plan, params).await;
         }
         let Some(check) = guard.check() else {
-            if self.is_behind_pooler() {
+            if self.settings.is_shared() {
                 return self.run_in_transaction("", None, sql, plan, params).await;
             }
             return self.send(sql, plan, params).await;
@@ -102,7 +102,7 @@ impl Session {
     }
 
     async fn keep_statements(&mut self, plan_cache_mode: &str) -> Result<(), Error> {
-        if !self.is_behind_pooler() {
+        if !self.settings.is_shared() {
             // The first poll sends it. Only a lost session makes it fail, and the next statement reports that.
             self.set(&[("plan_cache_mode", plan_cache_mode)]).now_or_never().transpose()?;
             self.plans = Some(Mutex::default());

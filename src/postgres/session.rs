@@ -9,19 +9,21 @@ use futures_util::StreamExt;
 use parking_lot::Mutex;
 use tokio::join;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row, Statement};
 
 use super::connect::{self, Started};
-use super::connection::{Connection, connection_closed};
+use super::connection::{Connection, LAST_CLOSED, connection_closed, pause_for_lingering};
 use super::conninfo::{Conninfo, TrustedOwners};
 use super::doubts::Doubts;
 use super::error::{Error, Fields, connect_hint, sqlstate};
 use super::index_paths::IndexPaths;
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
-use super::session_settings::{BACKEND_INFO, DISABLE_IDLE_TIMEOUT, SETTINGS, SessionSettings};
+use super::session_settings::{
+    BACKEND_INFO, DISABLE_IDLE_TIMEOUT, GUEST_SETTINGS, SETTINGS, SessionSettings, WAS_WRITABLE,
+};
 use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, text_enum};
 use crate::text::quote_literal;
@@ -45,7 +47,7 @@ text_enum! {
 
 /// Open session. Dropping it closes the connection.
 pub struct Session {
-    pub(super) client: Client,
+    pub(super) client: Arc<Client>,
     pub(super) prepared: Box<Prepared>,
     pub(super) settings: Box<SessionSettings>,
     /// `Some` only if the session's role is powerful.
@@ -54,7 +56,7 @@ pub struct Session {
     pub(super) inbox: Arc<Inbox>,
     place: String,
     purpose: Purpose,
-    connection: Connection,
+    pub(super) connection: Arc<Connection>,
     lock_timeouts: AtomicU32,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
     pub(super) plans: Option<Mutex<HashMap<String, Statement>>>,
@@ -65,21 +67,30 @@ pub struct Session {
 impl Session {
     pub async fn connect(conninfo: &Conninfo, purpose: Purpose) -> Result<Self, Error> {
         let conninfo = if purpose == Purpose::Listen { conninfo.for_listening() } else { conninfo };
-        let name = format!("{}/{}", conninfo.application_name, purpose.suffix());
         // Boxed, because this 17 kB future would otherwise be embedded in every caller's future.
-        let (Started { client, connection }, place) = Box::pin(connect::open(conninfo, &name)).await?;
-        let inbox = Arc::new(Inbox::default());
+        let (Started { client, connection }, place) = Box::pin(log_in(conninfo, purpose)).await?;
+        let session = Self::new(Arc::new(client), Arc::new(connection), place, purpose);
         // Only LISTEN sessions collect wake-ups. Behind a pooler, other sessions may get some but never drain them.
         if purpose == Purpose::Listen {
-            connection.collect_wakeups(inbox.clone());
+            session.connection.collect_wakeups(session.inbox.clone());
         }
-        let mut session = Self {
+        Box::pin(session.start(conninfo)).await
+    }
+
+    /// It can't be used before [`Session::start`].
+    pub(super) fn new(
+        client: Arc<Client>,
+        connection: Arc<Connection>,
+        place: String,
+        purpose: Purpose,
+    ) -> Self {
+        Self {
             client,
             prepared: Box::default(),
             settings: Box::default(),
             owner_check: None,
             pid: 0,
-            inbox,
+            inbox: Arc::default(),
             place,
             purpose,
             connection,
@@ -87,12 +98,25 @@ impl Session {
             plans: None,
             doubts: Box::default(),
             index_paths: Box::default(),
-        };
-        session.prepare(purpose, conninfo.trusted.clone()).await.map_err(|e| {
+        }
+    }
+
+    pub(super) async fn start(mut self, conninfo: &Conninfo) -> Result<Self, Error> {
+        self.prepare(self.purpose, conninfo.trusted.clone()).await.map_err(|e| {
             let (address, loss) = (conninfo.address(), e.details());
             Error::Connect { address, hint: connect_hint(&loss, conninfo), loss, needs_password: false }
         })?;
-        Ok(session)
+        Ok(self)
+    }
+
+    /// Whether it uses the connection of another session, because none was free.
+    pub(crate) fn is_guest(&self) -> bool {
+        self.settings.is_guest
+    }
+
+    /// Ends all sessions on this connection.
+    pub(crate) async fn hang_up(&self) {
+        self.connection.hang_up().await;
     }
 
     /// Number of wake-ups received on a channel since the inbox was last drained.
@@ -102,7 +126,10 @@ impl Session {
 
     /// Ends the session and waits until the socket is closed, at most a second.
     pub async fn close(self) {
-        self.connection.close(self.client).await;
+        drop(self.client);
+        if let Some(connection) = Arc::into_inner(self.connection) {
+            connection.hang_up().await;
+        }
     }
 
     /// Appends a worker's name to application_name, for `pg_stat_activity`. The server cuts it at 63 bytes.
@@ -117,15 +144,21 @@ impl Session {
     async fn prepare(&mut self, purpose: Purpose, trusted: TrustedOwners) -> Result<(), Error> {
         let row = self.query_one(BACKEND_INFO, &[]).await?;
         self.pid = row.get(0);
-        self.settings.shared = row.get(1);
+        self.settings.is_pooled = row.get(1);
         // Saves the search_path that triggers run with. pg_catalog comes first, so that nothing can shadow a built-in.
         let own = row.field::<Option<String>>(2)?.filter(|path| !path.is_empty());
         let usual_path: Vec<String> = [Some("pg_catalog".to_owned()), own].into_iter().flatten().collect();
         let usual_path = quote_literal(&usual_path.join(", "));
         let mut all = SETTINGS.to_vec();
         all.push(("pgwake.usual_path", &usual_path));
+        if self.is_guest() && !self.is_behind_pooler() {
+            all.extend(GUEST_SETTINGS);
+            if purpose == Purpose::Operator && self.query_one(WAS_WRITABLE, &[]).await?.field(0)? {
+                all.push(("transaction_read_only", "off"));
+            }
+        }
         match purpose {
-            Purpose::Stats | Purpose::Fleet if self.is_behind_pooler() => {
+            Purpose::Stats | Purpose::Fleet if self.settings.is_shared() => {
                 all.push(("transaction_read_only", "on"))
             }
             Purpose::Stats | Purpose::Fleet => all.push(("default_transaction_read_only", "on")),
@@ -236,6 +269,23 @@ impl Session {
             return Error::Statement(loss);
         }
         e.into()
+    }
+}
+
+/// Tries again while a connection that this process has just closed may hold the last slot.
+async fn log_in(conninfo: &Conninfo, purpose: Purpose) -> Result<(Started, String), Error> {
+    let name = format!("{}/{}", conninfo.application_name, purpose.suffix());
+    // These two choose the time of their next attempt themselves.
+    let tries_again = !matches!(purpose, Purpose::Fleet | Purpose::Listen);
+    let mut closed = None;
+    loop {
+        match connect::open(conninfo, &name).await {
+            Err(error) if tries_again && error.is_connection_limit() => {
+                closed = closed.or(*LAST_CLOSED.lock());
+                sleep(pause_for_lingering(closed).ok_or(error)?).await;
+            }
+            done => return done,
+        }
     }
 }
 

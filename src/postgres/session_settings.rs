@@ -44,6 +44,18 @@ pub(super) const SETTINGS: &[(&str, &str)] = &[
     ("jit", "off"),
 ];
 
+/// Undoes for a guest what a sampler has set on the connection.
+pub(super) const GUEST_SETTINGS: &[(&str, &str)] = &[
+    ("enable_bitmapscan", "default"),
+    ("enable_seqscan", "default"),
+    ("max_parallel_workers_per_gather", "default"),
+    ("plan_cache_mode", "default"),
+];
+
+/// Whether the connection could write if pgwake hadn't made it read-only.
+pub(super) const WAS_WRITABLE: &str = "\
+select reset_val = 'off' and not pg_is_in_recovery() from pg_settings where name = 'default_transaction_read_only'";
+
 /// Whether a pooler refused the connection because of [`DIRECT_OPTION`]: class 08 is a protocol violation (PgBouncer),
 /// class 0A an unsupported feature.
 pub(super) fn is_option_refused(sqlstate: Option<&str>, text: &str) -> bool {
@@ -57,14 +69,21 @@ pub(super) fn is_option_refused(sqlstate: Option<&str>, text: &str) -> bool {
 
 #[derive(Debug, Default)]
 pub(super) struct SessionSettings {
-    pub(super) shared: bool,
+    pub(super) is_pooled: bool,
+    /// The session uses the connection of another one.
+    pub(super) is_guest: bool,
     local: Mutex<Vec<(String, String)>>,
 }
 
 impl SessionSettings {
+    /// Whether other sessions use the backend between two transactions.
+    pub(super) fn is_shared(&self) -> bool {
+        self.is_pooled || self.is_guest
+    }
+
     /// `SET LOCAL` for each setting if the backend is shared, otherwise nothing.
     pub(super) fn set_local(&self) -> String {
-        if !self.shared {
+        if !self.is_shared() {
             return String::new();
         }
         let local = self.local.lock();
@@ -80,12 +99,12 @@ pub(super) fn as_sql<'a>(set: &str, settings: impl Iterator<Item = (&'a str, &'a
 impl Session {
     /// Whether there is a pooler between pgwake and the server, in any mode.
     pub fn is_behind_pooler(&self) -> bool {
-        self.settings.shared
+        self.settings.is_pooled
     }
 
     /// Sets each name to its value, both written as SQL, for this session only.
     pub async fn set(&self, settings: &[(&str, &str)]) -> Result<(), Error> {
-        if !self.settings.shared {
+        if !self.settings.is_shared() {
             return self.batch(&as_sql("set", settings.iter().copied()), Duration::from_secs(10)).await;
         }
         let mut local = self.settings.local.lock();

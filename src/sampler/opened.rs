@@ -8,7 +8,7 @@ use super::known::Known;
 use super::server_figures;
 use super::setup::Setup;
 use crate::model::Role;
-use crate::postgres::{Error, Purpose, Session};
+use crate::postgres::{Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, CatalogStamp, Listing, Queue, QueueError};
 
@@ -144,8 +144,8 @@ impl Opened {
 }
 
 /// `before` are the queues that were open until now: see [`queue::find_queues`].
-pub(super) async fn open(setup: &Setup, before: &[Queue]) -> Result<Opened, QueueError> {
-    let session = Session::connect(&setup.conninfo, Purpose::Stats).await?;
+pub(super) async fn open(setup: &Setup, slots: &Slots, before: &[Queue]) -> Result<Opened, QueueError> {
+    let session = slots.connect(&setup.conninfo, Purpose::Stats).await?;
     let mut live_profiles = setup.live_profiles.clone();
     let profiles = live_profiles
         .as_mut()

@@ -24,7 +24,7 @@ use crate::model::{
     Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
     Trouble, WorkerRow, describe_unlisted,
 };
-use crate::postgres::{Backoff, Error, sqlstate};
+use crate::postgres::{Backoff, Error, Slots, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
@@ -53,6 +53,7 @@ const MAX_INTERVAL: Duration = Duration::from_secs(30);
 
 pub struct Sampler {
     setup: Setup,
+    slots: Slots,
     open: Opened,
     /// Wake-up channels of the open queues.
     channels: watch::Sender<Vec<String>>,
@@ -75,8 +76,10 @@ pub struct Sampler {
 
 impl Sampler {
     pub async fn connect(setup: Setup) -> Result<Self, QueueError> {
-        let open = open_for_passes(&setup, &[]).await?;
+        let slots = Slots::default();
+        let open = open_for_passes(&setup, &slots, &[]).await?;
         Ok(Self {
+            slots,
             setup,
             channels: watch::Sender::new(queue::channels(&open.known.queues)),
             channel_watch: ChannelWatch::default(),
@@ -94,6 +97,11 @@ impl Sampler {
 
     pub(crate) fn setup(&self) -> &Setup {
         &self.setup
+    }
+
+    /// For the other sessions of the same watch.
+    pub(crate) fn slots(&self) -> Slots {
+        self.slots.clone()
     }
 
     pub fn server(&self) -> &Server {
@@ -342,7 +350,12 @@ impl Sampler {
 
     /// Opens a new session and looks for queues again.
     pub async fn reopen(&mut self) -> Result<(), QueueError> {
-        let open = open_for_passes(&self.setup, &self.open.known.queues).await?;
+        let mut open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
+        if open.session.is_guest() && open.known.read_only_default != self.open.known.read_only_default {
+            // Only a new login gets the new default.
+            open.session.hang_up().await;
+            open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
+        }
         let before = std::mem::replace(&mut self.open, open).known.server.queues;
         let after = &self.open.known.server.queues;
         for old in before {
@@ -595,8 +608,8 @@ fn stretch_interval(interval: Duration, recent_ms: [f64; 3], budget: f64) -> Dur
     interval.max(needed.min(MAX_INTERVAL))
 }
 
-async fn open_for_passes(setup: &Setup, before: &[Queue]) -> Result<Opened, QueueError> {
-    let mut opened = open(setup, before).await?;
+async fn open_for_passes(setup: &Setup, slots: &Slots, before: &[Queue]) -> Result<Opened, QueueError> {
+    let mut opened = Box::pin(open(setup, slots, before)).await?;
     opened.session.plan_once().await?;
     Ok(opened)
 }

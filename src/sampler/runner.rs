@@ -63,8 +63,9 @@ impl Runner {
             sink.emit(Event::Note(Note { warn: true, text: format!("can't count wake-ups: {why}") }));
         }
         let config = ListenConfig::of_valid(setup.conninfo.clone(), &channels);
-        let listener = Arc::new(Listener::follow(config, sampler.channels(), sink.clone()));
-        let slow = Box::new(SlowSampler::new(setup).beside(sampler.surveys()));
+        let listener =
+            Arc::new(Listener::follow(config, sampler.channels(), Some(sampler.slots()), sink.clone()));
+        let slow = Box::new(SlowSampler::new(setup).beside(sampler.surveys(), sampler.slots()));
         Self { sampler: Box::new(sampler), slow, listener, sink }
     }
 
@@ -72,7 +73,7 @@ impl Runner {
     pub(crate) fn follow_screen(&mut self) -> Attention {
         let attention = self.sampler.attention();
         let slow = SlowSampler::for_dashboard(self.sampler.setup().clone(), attention.clone());
-        *self.slow = slow.beside(self.sampler.surveys());
+        *self.slow = slow.beside(self.sampler.surveys(), self.sampler.slots());
         attention
     }
 

@@ -26,7 +26,7 @@ use crate::model::{
     Backlog, ByType, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobList, JobQuery, JobRow,
     JobState, Reading, Sample, Sink, Trouble, VacuumBlocker,
 };
-use crate::postgres::{Error, Session, sqlstate};
+use crate::postgres::{Error, Session, Slots, sqlstate};
 use crate::queue::{BATCH, Queue, QueueError};
 
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -59,6 +59,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 pub struct SlowSampler {
     setup: Setup,
+    slots: Slots,
     open: Option<Opened>,
     opened_at: Instant,
     last: HashMap<String, Backlog>,
@@ -87,6 +88,7 @@ impl SlowSampler {
         let (counting_rest, full_rest) = (Duration::ZERO, Duration::ZERO);
         Self {
             setup,
+            slots: Slots::default(),
             open: None,
             opened_at: Instant::now(),
             last: HashMap::new(),
@@ -100,10 +102,10 @@ impl SlowSampler {
         }
     }
 
-    /// Uses what a fast pass finds out about large tables.
+    /// Uses what a fast pass finds out about large tables, and its connection if no other is free.
     #[must_use]
-    pub(crate) fn beside(self, surveys: Surveys) -> Self {
-        Self { census: Census::of(surveys), has_fast_pass: true, ..self }
+    pub(crate) fn beside(self, surveys: Surveys, slots: Slots) -> Self {
+        Self { census: Census::of(surveys), slots, has_fast_pass: true, ..self }
     }
 
     /// Opens the session ahead of the first pass.
@@ -185,7 +187,8 @@ impl SlowSampler {
     pub(super) async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
         self.drop_if_tables_changed(false).await;
-        if is_full && self.opened_at.elapsed() > REOPEN_AFTER {
+        let may_get_own = self.open.as_ref().is_some_and(|open| self.slots.may_replace(&open.session));
+        if is_full && (may_get_own || self.opened_at.elapsed() > REOPEN_AFTER) {
             self.open = None;
         }
         self.open_session().await?;
@@ -362,7 +365,7 @@ impl SlowSampler {
             Some(there) => there,
             None => {
                 self.opened_at = Instant::now();
-                let opened = timeout(OPEN_DEADLINE, open(&self.setup, &[])).await;
+                let opened = timeout(OPEN_DEADLINE, open(&self.setup, &self.slots, &[])).await;
                 let mut opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
                 if self.is_lasting {
                     opened.session.send_once().await?;

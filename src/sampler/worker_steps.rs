@@ -14,6 +14,7 @@ use crate::queue::{self, StepReader};
 
 const EVERY: Duration = Duration::from_millis(250);
 const TRY_AGAIN: Duration = Duration::from_secs(5);
+const TRY_AGAIN_AT_LIMIT: Duration = Duration::from_secs(30);
 
 /// Emits the steps of all workers while `on` is true. Workers only report steps while they are being watched.
 pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Receiver<bool>) {
@@ -31,7 +32,7 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Recei
             log_note(sink.as_ref(), &format!("can't show the steps of workers: {why}"));
             reported = Some(why);
         }
-        sleep(TRY_AGAIN).await;
+        sleep(if error.is_connection_limit() { TRY_AGAIN_AT_LIMIT } else { TRY_AGAIN }).await;
     }
 }
 

@@ -13,7 +13,7 @@ use super::widgets::reading::whole_seconds;
 use super::{Role, Ui};
 use crate::config::keys::Action;
 use crate::diagnosis::is_server_wide;
-use crate::model::{Embedded, ListenState, Role as ServerRole, Server};
+use crate::model::{Embedded, LinkState, ListenState, Role as ServerRole, Server};
 use crate::text::{age, ago, counted, width};
 
 /// A part of the top line. In a narrow terminal the parts with the highest `rank` are left out.
@@ -182,6 +182,11 @@ fn listener(ui: Ui<'_>) -> Vec<Piece> {
             vec![ui.piece("○ no known channel", Role::Dim)]
         }
         ListenState::Up { .. } => vec![ui.piece("● ", Role::Ok), ui.piece("listening", Role::Text)],
+        ListenState::Down { loss, .. }
+            if loss.is_connection_limit() && matches!(world.link, LinkState::Up) =>
+        {
+            vec![ui.piece("▲ no slot to listen", Role::Warn)]
+        }
         ListenState::Down { loss, since } => {
             let code = loss.sqlstate.as_deref().map_or_else(String::new, |c| format!(" {c}"));
             vec![ui.piece(format!("✖ listener lost {}{code}", lasted(since)), Role::Critical)]

@@ -110,7 +110,7 @@ async fn a_server_gets_at_most_four_sessions_and_no_password_is_printed() {
     let names: Vec<String> = (0..9).map(|n| format!("t{n}")).collect();
     let server = own_server(&names.iter().map(String::as_str).collect::<Vec<_>>()).await;
     let admin = support::connect(&server.conninfo("postgres")).await;
-    // A fifth session would be refused, and so get a row.
+    // A fifth session would be refused.
     let role = "create role watcher login connection limit 4 in role pg_read_all_data, pg_monitor";
     admin.batch_execute(role).await.unwrap();
     let all = format!("{} user=watcher", server.conninfo("postgres"));
@@ -120,6 +120,8 @@ async fn a_server_gets_at_most_four_sessions_and_no_password_is_printed() {
     let unwell: Vec<String> =
         rows(&ran).into_iter().filter(|row| row.starts_with("wrong") || row.contains("too many")).collect();
     assert_eq!(unwell, ["wrong: wrong password"]);
+    let log = std::fs::read_to_string(server.folder().join("log")).unwrap();
+    assert!(!log.contains("too many connections"), "{log}");
     assert_eq!(rows(&ran).iter().filter(|row| row.contains(" / jobs: ")).count(), 9);
     assert!(!format!("{ran:?}").contains("mistyped-secret"));
 }

@@ -2,7 +2,7 @@
 
 use pgwake::demo::{Halt, Server};
 
-use crate::fleets::{Config, own_server};
+use crate::fleets::{Config, STUCK, own_server};
 use crate::pooler::Pooler;
 use crate::program::{Ran, run};
 use crate::support::{self, PASSWORD, tcp_conninfo};
@@ -87,4 +87,33 @@ async fn a_refused_password_is_tried_once_for_all_databases() {
     assert!(ran.out.contains("l / jobs") && !ran.out.contains("outdated-secret"), "{ran:?}");
     let log = std::fs::read_to_string(server.folder().join("log")).unwrap();
     assert_eq!(log.matches("password authentication failed").count(), 1, "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_one_connection_a_fleet_reads_its_databases_in_turn() {
+    let server = own_server(&DATABASES[..6]).await;
+    execute(&server, "create role one login connection limit 1 in role pg_read_all_data, pg_monitor").await;
+    let as_one = |database| format!("{} user=one", server.conninfo(database));
+    let pooler = Pooler::with(&server, "transaction", "max_client_conn = 1\n").await;
+    let listed = Config::of(&[("all", &as_one("postgres"), "each_database = true")]);
+    let pooled = Config::of(&[("all", &pooler.conninfo("postgres"), "each_database = true")]);
+    // So few targets would keep their sessions.
+    let named = Config::of(&[("a", &as_one("a"), ""), ("b", &as_one("b"), ""), ("c", &as_one("c"), "")]);
+    for (config, read) in
+        [(listed, "in 6 databases"), (pooled, "in 6 databases"), (named, "in 3 databases")]
+    {
+        let config = config.with_interval("60s");
+        let ran = run(&["check", "--fleet", "--timeout", "60s"], &config.env(), "");
+        assert!(ran.code == 0 && ran.out.contains(read), "{ran:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn databases_that_a_pooler_doesnt_know_hide_no_other() {
+    let server = own_server(&DATABASES[..6]).await;
+    support::connect(&server.conninfo("f")).await.batch_execute(STUCK).await.unwrap();
+    let pooler = Pooler::of_databases(&server, &["postgres", "f"], "postgres", "transaction", "").await;
+    let ran = run(&["check", "--each-database", &pooler.conninfo("postgres"), "--timeout", "60s"], &[], "");
+    assert!(ran.code == 2 && ran.out.contains("f / jobs"), "{ran:?}");
+    assert!(ran.out.contains("5 can't be read") && !ran.out.contains("server 127"), "{ran:?}");
 }

@@ -18,6 +18,7 @@ mod fleet;
 mod guessed;
 mod jobs;
 mod on_call;
+mod one_connection;
 mod one_watch;
 mod replay;
 mod screen;

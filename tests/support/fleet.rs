@@ -29,6 +29,14 @@ impl Config {
         Self(file)
     }
 
+    /// A round that takes several intervals makes the first figures stale.
+    pub fn with_interval(self, interval: &str) -> Self {
+        let text = std::fs::read_to_string(self.0.path()).unwrap();
+        std::fs::write(self.0.path(), text.replace("interval = '2s'", &format!("interval = '{interval}'")))
+            .unwrap();
+        self
+    }
+
     pub fn env(&self) -> [(&str, &str); 1] {
         [("PGWAKE_CONFIG", self.0.path().to_str().unwrap())]
     }

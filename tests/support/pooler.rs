@@ -32,16 +32,28 @@ impl Pooler {
 
     /// Starts PgBouncer, which logs in to the server as `role` for every client.
     pub async fn as_role(server: &Server, role: &str, mode: &str, lines: &str) -> Self {
+        Self::of_databases(server, &["*"], role, mode, lines).await
+    }
+
+    /// Starts a PgBouncer that knows only these databases.
+    pub async fn of_databases(
+        server: &Server,
+        names: &[&str],
+        role: &str,
+        mode: &str,
+        lines: &str,
+    ) -> Self {
+        let target = format!("host={} port={} user={role}", server.socket_dir().display(), server.port());
+        let databases =
+            names.iter().map(|name| format!("{name} = {target}")).collect::<Vec<_>>().join("\n");
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let folder = server.folder().join(format!("pooler-{port}"));
         std::fs::create_dir(&folder).unwrap();
         let at = |name: &str| folder.join(name).display().to_string();
         let text = format!(
-            "[databases]\n* = host={} port={} user={role}\n\
+            "[databases]\n{databases}\n\
              [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
              pool_mode = {mode}\nmax_client_conn = 200\n{lines}logfile = {}\npidfile = {}\n",
-            server.socket_dir().display(),
-            server.port(),
             at("log"),
             at("pid"),
         );

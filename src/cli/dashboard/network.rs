@@ -130,7 +130,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         Audited::FROM_DASHBOARD.to_owned(),
         audit_path(),
         Arc::new(progress),
-    );
+    )
+    .sharing(watcher.sampler.slots());
     let parts = WorkerParts {
         conninfo: setup.conninfo.clone(),
         profiles: profiles.subscribe(),
@@ -144,7 +145,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         options.as_ref().is_some_and(|options| first_contact::is_search(&options.connect, &setup.profiles));
     let beside = (is_search && recognized.is_none()).then(|| watcher.sampler.queues().to_vec());
     let folder = options.and_then(|options| options.config.folder("profiles"));
-    let mut guide = TableGuide::new(setup.conninfo.clone(), profiles, folder, sink.clone());
+    let mut guide =
+        TableGuide::new(setup.conninfo.clone(), watcher.sampler.slots(), profiles, folder, sink.clone());
     guide.add_recognized(recognized.unwrap_or_default());
     let (tables, about_tables) = mpsc::channel(16);
     let guide = Box::pin(guide.run(beside, about_tables));

@@ -11,7 +11,7 @@ use tokio::sync::{mpsc, watch};
 use crate::cli::{Failure, first_contact, load_profile};
 use crate::config::create_file;
 use crate::model::{Event, Offer, Sink, TableEvent, TableIntent, TableReading};
-use crate::postgres::{Conninfo, Session};
+use crate::postgres::{Conninfo, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Draft, Queue};
 use crate::sampler::unknown_tables::{find_tables, is_builtin};
@@ -19,6 +19,7 @@ use crate::text::clean;
 
 pub(super) struct TableGuide {
     conninfo: Conninfo,
+    slots: Slots,
     /// The profiles that the dashboard uses.
     profiles: watch::Sender<Vec<Profile>>,
     /// Where profiles are saved. `None` without a home folder.
@@ -35,13 +36,14 @@ pub(super) struct TableGuide {
 impl TableGuide {
     pub(super) fn new(
         conninfo: Conninfo,
+        slots: Slots,
         profiles: watch::Sender<Vec<Profile>>,
         folder: Option<PathBuf>,
         sink: Arc<dyn Sink>,
     ) -> Self {
         let by_table =
             profiles.borrow().iter().filter(|p| p.is_guessed()).map(|p| p.name.clone()).collect();
-        Self { conninfo, profiles, folder, offered: Vec::new(), drafts: Vec::new(), by_table, sink }
+        Self { conninfo, slots, profiles, folder, offered: Vec::new(), drafts: Vec::new(), by_table, sink }
     }
 
     /// Takes the tables that were recognized at the start. Those that aren't shown are offered.
@@ -79,7 +81,7 @@ impl TableGuide {
     }
 
     async fn session(&self) -> Result<Session, Failure> {
-        Ok(first_contact::connect(&self.conninfo).await?)
+        Ok(first_contact::connect_sharing(&self.conninfo, &self.slots).await?)
     }
 
     fn offers(&self) -> TableEvent {

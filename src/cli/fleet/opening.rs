@@ -56,7 +56,15 @@ impl Opener<'_> {
 
     /// Dropping the future gives up.
     pub(super) async fn reach(&self, attempt: Attempt) -> Reached {
-        let failure = match self.connect_to(&attempt).await {
+        let mut opened = self.connect_to(&attempt).await;
+        if opened.as_ref().is_err_and(|failure| failure.is_server_busy) {
+            // The fleet itself may have the last connection.
+            let setup = &self.selection.setup;
+            let crowding = setup.crowdings.at(&setup.origins[attempt.member.origin].member.server);
+            let _alone = crowding.seat_alone().await;
+            opened = self.connect_to(&attempt).await;
+        }
+        let failure = match opened {
             Ok(opened) => {
                 self.wake(&attempt, attempt.is_typed);
                 return Reached::Dashboard(Box::new(opened));

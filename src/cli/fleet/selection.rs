@@ -14,7 +14,7 @@ use crate::config::{Settings, Target};
 use crate::model::{FleetEvent, FleetSink, Member, MemberKind, Outage, OutageKind};
 use crate::postgres::Conninfo;
 use crate::queue::profile::Profile;
-use crate::sampler::{FleetSetup, Origin};
+use crate::sampler::{Crowdings, FleetSetup, Origin};
 use crate::text::{clean, did_you_mean};
 
 /// Who looks decides whether guessed tables count as queues, as it does for one database.
@@ -119,6 +119,7 @@ impl Selection {
             thresholds: settings.thresholds,
             limits: settings.limits.clone(),
             guesses: matches!(purpose, Purpose::Screen | Purpose::Status),
+            crowdings: Crowdings::default(),
         };
         let fallback_s = settings.worker.fallback.as_secs_f64();
         Self { title: String::new(), setup, chosen: Vec::new(), broken: Vec::new(), fallback_s, purpose }

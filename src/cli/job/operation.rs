@@ -13,7 +13,7 @@ use crate::cli::signals::QuitSignals;
 use crate::cli::{Connect, Failure, Options, Outcome, open_queues, print, print_err, print_warnings};
 use crate::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Which};
 use crate::operations::{Operator, audit_path};
-use crate::postgres::{Purpose, Session};
+use crate::postgres::{Purpose, Session, Slots};
 use crate::queue::{Queue, Reach};
 use crate::text::{clean, count, counted, parse_long_time};
 
@@ -177,7 +177,8 @@ async fn run_each(
     }
     let options = Options::load_writable(connect, None)?;
     let conninfo = options.conninfo()?;
-    let session = Session::connect(&conninfo, Purpose::Command).await?;
+    let slots = Slots::default();
+    let session = slots.connect(&conninfo, Purpose::Command).await?;
     let profiles = options.profiles()?;
     let queues = open_queues(&conninfo, &session, &profiles, Reach::Change).await?;
     let same_ids = Box::pin(SameIds::find(&session, &profiles, &queues, &args.ids)).await?;
@@ -207,7 +208,8 @@ async fn run_each(
         Event::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
         _ => {}
     });
-    let mut operator = Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), sink);
+    let mut operator =
+        Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), sink).sharing(slots);
     // Installing signal handlers disables the default exit for good, so every wait below must check `signals`.
     let mut signals = QuitSignals::new()?;
     let mut failures = Vec::new();

@@ -1,10 +1,12 @@
 //! Limits the fleet's sessions on one server, and keeps databases that don't answer from taking them all.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
+use super::crowding::Crowding;
 use super::logins::Logins;
 use super::reserve::Reserve;
 use crate::sampler::ask_server::SharedFigures;
@@ -43,6 +45,7 @@ pub(super) struct Gate {
     pub has_room: bool,
     pub figures: SharedFigures,
     pub logins: Logins,
+    pub crowding: Arc<Crowding>,
     /// `None` if the members are too few to take more connections than `sessions`.
     pub reserve: Option<Reserve>,
 }
@@ -53,7 +56,12 @@ pub(super) struct Ticket<'a> {
 }
 
 impl Gate {
-    pub(super) fn new(sessions: usize, interval: Duration, has_room: bool) -> Self {
+    pub(super) fn new(
+        sessions: usize,
+        interval: Duration,
+        has_room: bool,
+        crowding: Arc<Crowding>,
+    ) -> Self {
         let share =
             |part: usize| Semaphore::new(if has_room { sessions } else { (sessions / part).max(1) });
         Self {
@@ -64,6 +72,7 @@ impl Gate {
             has_room,
             figures: SharedFigures::default(),
             logins: Logins::default(),
+            crowding,
             reserve: (!has_room).then(|| Reserve::new(sessions, interval)),
         }
     }
@@ -101,7 +110,7 @@ mod tests {
 
     #[test]
     fn databases_that_dont_answer_leave_half_of_the_sessions_to_the_others() {
-        let gate = Gate::new(4, Duration::from_secs(10), false);
+        let gate = Gate::new(4, Duration::from_secs(10), false, Arc::default());
         let taken = [Standing::Silent, Standing::Slow, Standing::Quick].map(|it| enter_all(&gate, it));
         assert_eq!(taken.each_ref().map(Vec::len), [1, 1, 2]);
     }

@@ -1,6 +1,7 @@
 //! Reads a summary of many databases. Each has its own loop, and those of a server share a few sessions.
 
 mod connections;
+mod crowding;
 mod gate;
 mod lister;
 mod logins;
@@ -17,6 +18,7 @@ use futures_util::future::{Either, join_all};
 use parking_lot::Mutex;
 
 use crate::model::{FleetSink, MemberKind};
+pub(crate) use crowding::Crowdings;
 use gate::Gate;
 use setup::Shared;
 pub(crate) use setup::{FleetSetup, Origin};
@@ -29,11 +31,12 @@ pub(crate) async fn watch_fleet(setup: &FleetSetup, sink: &dyn FleetSink) -> Inf
         by_server.entry(&origin.member.server).or_default().push(origin);
     }
     let is_list = |origin: &Origin| origin.member.kind == MemberKind::List;
-    let gate = |origins: &[&Origin]| {
+    let gate = |server: &str, origins: &[&Origin]| {
         let has_room = origins.len() <= setup.settings.sessions && !origins.iter().any(|it| is_list(it));
-        Gate::new(setup.settings.sessions, setup.settings.interval, has_room)
+        Gate::new(setup.settings.sessions, setup.settings.interval, has_room, setup.crowdings.at(server))
     };
-    let gates: HashMap<&str, Gate> = by_server.iter().map(|(server, all)| (*server, gate(all))).collect();
+    let gates: HashMap<&str, Gate> =
+        by_server.iter().map(|(server, all)| (*server, gate(server, all))).collect();
     let loops = setup.origins.iter().map(|origin| {
         let gate = &gates[origin.member.server.as_str()];
         match is_list(origin) {

@@ -82,6 +82,12 @@ fn classify(error: &Error) -> (OutageKind, String) {
         }
         // too_many_connections is also the code for the limit of one role or database
         (_, Some("53300")) if loss.message.contains('"') => (OutageKind::Database, loss.message),
+        // PgBouncer doesn't know this database, or has disabled it
+        (_, Some("08P01"))
+            if loss.message.contains("database") || loss.message.contains("config error") =>
+        {
+            (OutageKind::Database, loss.message)
+        }
         (Error::Connect { .. } | Error::Statement(_), code) if code.is_none_or(is_of_server) => {
             (OutageKind::Server, loss.message)
         }

@@ -3,13 +3,17 @@
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::crowding::Seat;
 use super::gate::{Deadlines, Gate, Standing};
 use super::outage::{Missed, outage_of};
 use crate::model::Outage;
 use crate::postgres::{Checked, Conninfo, Error, Purpose, Session};
 use crate::queue::QueueError;
+
+/// A database that's full by its own limit makes the others wait for it only once in this time.
+const FULL_DATABASE_REST: Duration = Duration::from_secs(60);
 
 /// What a member does with its session.
 pub(super) trait Reader {
@@ -28,6 +32,9 @@ pub(super) struct Rounds<'a> {
     standing: Standing,
     /// Open between two looks only if the server has room for all its members.
     session: Option<Session>,
+    seat: Option<Seat<'a>>,
+    /// When it last met a limit although the fleet had no other session.
+    full_at: Option<Instant>,
     checked: Option<Checked>,
     /// When the next look is due. `None` before the first.
     due: Option<Instant>,
@@ -44,6 +51,8 @@ impl<'a> Rounds<'a> {
             changes,
             standing: Standing::Quick,
             session: None,
+            seat: None,
+            full_at: None,
             checked: None,
             due: None,
             asked_at: None,
@@ -72,13 +81,13 @@ impl<'a> Rounds<'a> {
         loop {
             let was_open = self.session.is_some();
             let _ticket = self.gate.enter(self.standing).await;
-            let found = Box::pin(self.attempt(conninfo, reader)).await;
+            let found = Box::pin(self.attempt_in_turn(conninfo, reader)).await;
             let error = found.as_ref().err().and_then(|error| match error {
                 Missed::Failed(QueueError::Pg(error)) => Some(error),
                 _ => None,
             });
             let is_lost = error.is_some_and(Error::is_session_lost);
-            if is_lost || !self.gate.has_room {
+            if is_lost || !self.may_keep_session() {
                 self.close().await;
             }
             match (error, self.standing) {
@@ -93,6 +102,57 @@ impl<'a> Rounds<'a> {
                     return found;
                 }
                 (None, _) => return found,
+            }
+        }
+    }
+
+    fn is_alone(&self) -> bool {
+        matches!(self.seat, Some(Seat::Alone { .. }))
+    }
+
+    /// A pooler at its limit lets other clients wait without a word, so no session is kept there.
+    fn may_keep_session(&self) -> bool {
+        self.gate.has_room
+            && !self.is_alone()
+            && self.session.as_ref().is_some_and(|it| !it.is_behind_pooler())
+    }
+
+    /// A limit on connections counts only when the fleet's own sessions can't be the reason.
+    async fn attempt_in_turn<R: Reader>(
+        &mut self,
+        conninfo: &Conninfo,
+        reader: &mut R,
+    ) -> Result<R::Found, Missed> {
+        let crowding = &self.gate.crowding;
+        if self.seat.is_none() {
+            self.seat = Some(crowding.seat().await);
+        }
+        loop {
+            if self.session.is_none()
+                && let Some(error) = crowding.expected_refusal(conninfo)
+            {
+                return Err(error.into());
+            }
+            let error = match self.attempt(conninfo, reader).await {
+                Err(Missed::Failed(QueueError::Pg(error))) if error.is_connection_limit() => error,
+                found => return found,
+            };
+            let is_of_database = error.details().message.contains("for database");
+            if is_of_database && self.full_at.is_some_and(|at| at.elapsed() < FULL_DATABASE_REST) {
+                return Err(error.into());
+            }
+            if !self.is_alone() {
+                if !is_of_database {
+                    crowding.narrow();
+                }
+                self.close().await;
+                self.seat = Some(crowding.seat_alone().await);
+            } else if let Some(pause) = crowding.pause_for_lingering() {
+                sleep(pause).await;
+            } else {
+                crowding.note_full(conninfo, &error);
+                self.full_at = Some(Instant::now());
+                return Err(error.into());
             }
         }
     }
@@ -146,7 +206,7 @@ impl<'a> Rounds<'a> {
     async fn connect(&mut self, conninfo: &Conninfo) -> Result<Session, Error> {
         let mut session = Session::connect(conninfo, Purpose::Fleet).await?;
         self.checked.take().into_iter().for_each(|checked| session.remember(checked));
-        if self.gate.has_room {
+        if self.gate.has_room && !self.is_alone() {
             session.plan_once().await?;
         }
         Ok(session)
@@ -155,7 +215,21 @@ impl<'a> Rounds<'a> {
     async fn close(&mut self) {
         if let Some(session) = self.session.take() {
             self.checked = Some(session.close_and_remember().await);
+            self.gate.crowding.note_closed();
         }
+        self.seat = None;
+    }
+
+    /// Waits for `pause`. Meanwhile, a kept session gives way to a member that finds no free connection.
+    async fn idle<T>(&mut self, pause: impl Future<Output = T>) -> T {
+        tokio::pin!(pause);
+        if self.seat.is_some() {
+            tokio::select! {
+                done = &mut pause => return done,
+                () = self.gate.crowding.room_wanted() => Box::pin(self.close()).await,
+            }
+        }
+        pause.await
     }
 
     /// Waits for the next look, at most `at_most`. The first pause is shortened at random, which spreads
@@ -168,7 +242,7 @@ impl<'a> Rounds<'a> {
             Some(due) => (due + self.interval).max(now + self.interval / 2),
         };
         self.due = Some(due);
-        sleep_until(at_most.map_or(due, |pause| due.min(now + pause))).await;
+        self.idle(sleep_until(at_most.map_or(due, |pause| due.min(now + pause)))).await;
     }
 
     pub(super) fn outage(&self, missed: &Missed) -> Outage {
@@ -178,13 +252,14 @@ impl<'a> Rounds<'a> {
     /// Waits for the next attempt, or until a person has asked for one.
     pub(super) async fn pause_after(&mut self, outage: &Outage) {
         self.due = None;
+        let mut changes = self.changes.clone();
         let asked = async {
-            if self.changes.changed().await.is_err() {
+            if changes.changed().await.is_err() {
                 std::future::pending::<()>().await;
             }
-            self.changes.mark_changed();
-            self.asked_at = Some(Instant::now());
         };
-        let _ = timeout(outage.retry_in.unwrap_or(self.interval), asked).await;
+        if self.idle(timeout(outage.retry_in.unwrap_or(self.interval), asked)).await.is_ok() {
+            self.asked_at = Some(Instant::now());
+        }
     }
 }

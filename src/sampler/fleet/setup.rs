@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use wildmatch::WildMatch;
 
+use super::crowding::Crowdings;
 use crate::config::{FleetSettings, Sampling, Thresholds};
 use crate::model::{FleetSink, Limits, Member};
 use crate::postgres::Conninfo;
@@ -35,6 +36,7 @@ pub(crate) struct FleetSetup {
     pub limits: Vec<Limits>,
     /// Whether a database without a known queue is searched for tables that look like one.
     pub guesses: bool,
+    pub crowdings: Crowdings,
 }
 
 /// What all members share.
