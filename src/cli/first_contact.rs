@@ -63,7 +63,12 @@ fn left_out(found: &Candidates) -> Vec<String> {
 
 /// Names the other tables that look like queues, beside the `open` ones that `status` has printed, and the
 /// `skipped` ones that it has warned about.
-pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Queue], skipped: &[Profile]) {
+pub(super) async fn mention_others(
+    connect: &Connect,
+    setup: &Setup,
+    open: &[Queue],
+    skipped: &[queue::Skipped],
+) {
     let options = hints::same_database(connect, &setup.conninfo, &setup.conninfo.dbname);
     if let Some(guessed) = open.iter().find(|queue| queue.profile().is_guessed()) {
         let table = quote_shell(&guessed.profile().typed_table());
@@ -74,7 +79,7 @@ pub(super) async fn mention_others(connect: &Connect, setup: &Setup, open: &[Que
     }
     let Ok(session) = self::connect(&setup.conninfo).await else { return };
     let Ok(found) = find_tables(&session, open, &setup.profiles).await else { return };
-    let is_other = |draft: &&Draft| skipped.iter().all(|profile| !draft.is_table_of(profile));
+    let is_other = |draft: &&Draft| skipped.iter().all(|queue| queue.relation != draft.relation());
     for table in found.sure().filter(is_other).take(NAMED).map(Draft::table) {
         let command = format!("pgwake status{options} --table {}", quote_shell(&table));
         print_err(format_args!("pgwake: {table} looks like a queue, too: {command}"));

@@ -38,7 +38,11 @@ pub(super) async fn open_queues(
     if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
         print_warnings(&queue::release_warnings(session, profiles).await);
     }
-    let queue::Found { queues, listing } = found?;
+    let queue::Found { queues, listing, skipped } = found?;
+    // A role that changes jobs is often meant to reach only some queues.
+    if reach == queue::Reach::Read {
+        print_warnings(&skipped.iter().map(queue::Skipped::describe).collect::<Vec<_>>());
+    }
     print_warnings(&session.left_out());
     print_warnings(crate::model::describe_unlisted(listing.unlisted).as_slice());
     if queues.is_empty() {

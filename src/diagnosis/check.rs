@@ -10,7 +10,7 @@ use super::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use super::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use super::health::Answer;
 use super::range::Range;
-use crate::model::{Clients, Quality, Reading, Sample, Trouble, describe_unlisted};
+use crate::model::{Clients, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
@@ -55,13 +55,13 @@ impl Problems {
 /// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
 /// but where a finding compares a figure with a limit, the figure's ranges decide instead.
 pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, String) {
-    check_listed(samples, 0, tracker, ranges)
+    check_listed(samples, Vec::new(), tracker, ranges)
 }
 
-/// Does what [`check`] does, in a database where `unlisted` more queues weren't read.
+/// Does what [`check`] does, in a database with more queues. `unread` describes those.
 pub(crate) fn check_listed(
     samples: &[Sample],
-    unlisted: u64,
+    unread: Vec<String>,
     tracker: &Tracker,
     ranges: &Ranges,
 ) -> (Level, String) {
@@ -69,7 +69,7 @@ pub(crate) fn check_listed(
         return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
     }
     let (mut problems, data) = find_problems(samples, tracker, ranges, true);
-    problems.all.splice(0..0, describe_unlisted(unlisted).map(|cut| (Level::Unknown, cut)));
+    problems.all.splice(0..0, unread.into_iter().map(|text| (Level::Unknown, text)));
     let Problems { all: mut problems, unseen, .. } = problems;
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);

@@ -11,7 +11,7 @@ use super::health::{Answer, WAITS};
 use super::onset::{self, Watched};
 use super::series::Series;
 use super::since::Since;
-use crate::model::{ErrorDetails, LinkState, Trouble};
+use crate::model::{ErrorDetails, LinkState, Pause, Trouble};
 use crate::text::{age, ago, clean, rate};
 
 /// This many ready jobs are a backlog, however young they are.
@@ -92,6 +92,9 @@ pub(crate) fn describe_pauses(facts: Facts<'_>) -> Option<String> {
     Some(match names.as_slice() {
         [] => return None,
         all if all.contains(&"") => "the whole queue is paused".to_owned(),
+        all if Pause::is_list_cut(all.len()) => {
+            format!("paused: more than {} types, and their list is cut", Pause::MOST)
+        }
         [only] => format!("paused: {}", clean(only)),
         [first, others @ ..] => format!("paused: {} and {} more", clean(first), others.len()),
     })

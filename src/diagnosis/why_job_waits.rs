@@ -287,7 +287,7 @@ fn find_blocker(facts: Facts<'_>) -> (Option<Why>, Vec<String>) {
 }
 
 fn is_claimed_by_none(job_type: &str, facts: Facts<'_>) -> Option<Why> {
-    let claims = |w: &WorkerRow| w.types.is_empty() || w.types.iter().any(|t| t == job_type);
+    let claims = |w: &WorkerRow| w.may_claim(job_type);
     let workers = facts.workers().filter(|all| !all.is_empty() && !all.iter().any(|w| claims(w)))?;
     let gone = facts.sample.workers.current()?.iter().filter(|w| claims(w)).map(|w| w.seen_at).max();
     let since = gone.map_or_else(String::new, |at| {

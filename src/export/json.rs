@@ -9,8 +9,8 @@ use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::stuck_leases::LeaseCounts;
 use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, State, Tracker};
 use crate::model::{
-    Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Quality, Reading, Sample, ScanReason, Server,
-    WorkerRow,
+    Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Pause, Quality, Reading, Sample, ScanReason,
+    Server, WorkerRow,
 };
 
 /// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
@@ -24,6 +24,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
             "read_only": server.read_only,
         },
         "queues_unlisted": server.unlisted,
+        "queues_denied": server.denied,
         "queues": samples
             .iter()
             .map(|s| with_old_keys(queue(server, s, tracker)))
@@ -46,6 +47,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "diagnosis": diagnosis(&found),
         "problems": tracker.problem_rows(s).iter().map(problem).collect::<Vec<_>>(),
         "pauses": s.pauses.value(),
+        "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
         "queue_full_in_seconds": full_in,
         "claim_error_rate": reading(&s.vitals.claim_errors),
@@ -233,6 +235,7 @@ fn worker(w: &WorkerRow, s: &Sample) -> Value {
         "claim_ms": w.claim,
         "budget": w.budget.word(),
         "types": w.types,
+        "types_are_cut": w.are_types_cut(),
     })
 }
 

@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use super::log::reconnect_text;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::{FINDINGS, Facts, Since, Tracker, Verdict, is_server_wide};
-use crate::model::{Reading, Sample, Server, describe_unlisted};
+use crate::model::{Reading, Sample, Server, WorkerRow};
 use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
@@ -44,10 +44,18 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
     let behind = samples.first().and_then(|s| s.evidence.behind.current());
     let behind = behind.map_or_else(String::new, |b| format!(", {} behind its primary", age(*b)));
     let _ = writeln!(out, "{}  PG {} {role}{behind}", server.address, server.version);
-    if let Some(cut) = describe_unlisted(server.unlisted) {
-        let _ = writeln!(out, "! {cut}");
+    for unread in server.describe_unread() {
+        let _ = writeln!(out, "! {unread}");
     }
     for (at, s) in samples.iter().enumerate() {
+        for worker in s.workers.value().into_iter().flatten().filter(|worker| worker.are_types_cut()) {
+            let _ = writeln!(
+                out,
+                "! the list of types of worker {} is cut at {}",
+                worker.name,
+                WorkerRow::MOST_TYPES
+            );
+        }
         let found = tracker.diagnose(s);
         let is_guessed = server.queues.iter().any(|queue| queue.name == s.queue && queue.is_guessed);
         let guessed = if is_guessed { " (guessed, watching only)" } else { "" };

@@ -68,12 +68,15 @@ pub struct ByType {
     /// Whether no type is missing, even though there are `more` rows.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_all_types: bool,
+    /// Whether the smallest groups were left out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cut: bool,
 }
 
 impl ByType {
     /// Whether a type that isn't listed may still have jobs.
     pub(crate) fn may_miss_types(&self) -> bool {
-        self.more && !self.has_all_types
+        self.is_cut || self.more && !self.has_all_types
     }
 
     /// How exact the count of the type with this key is.
@@ -136,6 +139,9 @@ pub struct Causes {
     /// All failed jobs. Unread unless jobs from all over the table were read, and not only the newest.
     #[serde(default, skip_serializing_if = "Reading::is_unread")]
     pub total: Reading<u64>,
+    /// Whether the smallest groups were left out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cut: bool,
 }
 
 impl Causes {

@@ -128,6 +128,13 @@ pub struct Pause {
 }
 
 impl Pause {
+    /// One more than this is read, to see whether the list is cut.
+    pub(crate) const MOST: usize = 1_000;
+
+    pub(crate) fn is_list_cut(pauses: usize) -> bool {
+        pauses > Self::MOST
+    }
+
     /// `, by ops@db-1`, or an empty string if the user is unknown.
     pub fn by_whom(&self) -> String {
         if self.by.is_empty() { String::new() } else { format!(", by {}", self.by) }

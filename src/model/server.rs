@@ -90,6 +90,30 @@ pub struct Server {
     /// Number of queues that aren't read, because there are more than [`MAX_QUEUES`] of their kind.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unlisted: u64,
+    /// The names of the queues that this role may not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub denied: Vec<String>,
+}
+
+impl Server {
+    /// A line for each reason why queues aren't read.
+    pub(crate) fn describe_unread(&self) -> Vec<String> {
+        let mut lines = Vec::from_iter(describe_unlisted(self.unlisted));
+        if let Some(names) = self.name_denied(5) {
+            lines.push(format!("this role may not read {names}; grant it, or choose with --queue"));
+        }
+        lines
+    }
+
+    pub(crate) fn name_denied(&self, most: usize) -> Option<String> {
+        match self.denied.len() {
+            0 => None,
+            all if all > most => {
+                Some(format!("{} and {} more", self.denied[..most].join(", "), all - most))
+            }
+            _ => Some(self.denied.join(", ")),
+        }
+    }
 }
 
 fn is_zero(n: &u64) -> bool {

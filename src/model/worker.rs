@@ -183,6 +183,17 @@ pub struct WorkerRow {
 }
 
 impl WorkerRow {
+    /// One more than this is read, to see whether the list is cut.
+    pub(crate) const MOST_TYPES: usize = 1_000;
+
+    pub(crate) fn are_types_cut(&self) -> bool {
+        self.types.len() > Self::MOST_TYPES
+    }
+
+    pub(crate) fn may_claim(&self, job_type: &str) -> bool {
+        self.types.is_empty() || self.are_types_cut() || self.types.iter().any(|own| own == job_type)
+    }
+
     /// Whether this worker is another program that uses pgwake's SQL functions.
     pub fn uses_sql(&self) -> bool {
         self.version == "SQL"

@@ -51,6 +51,12 @@ impl Operator {
         };
         let operation = Operation::Pause { queue: name.to_owned(), job_type: job_type.to_owned(), on };
         let mut preview = Preview::new(operation, target, effect);
+        if Pause::is_list_cut(pauses.len()) {
+            preview.warnings.push(format!(
+                "The list of pauses is cut at {}, and this type may be beyond it.",
+                Pause::MOST
+            ));
+        }
         let is_same = |pause: &&Pause| pause.job_type == clean(job_type) || !on && job_type.is_empty();
         let wrong = |why: &str| Err(Error::NotApplicable(why.to_owned()).into());
         preview.refusal = match (on, pauses.iter().find(is_same)) {
@@ -59,6 +65,7 @@ impl Operator {
             (false, None) if pauses.iter().any(|pause| pause.job_type.is_empty()) => {
                 return wrong("the whole queue is paused, not this type");
             }
+            (false, None) if Pause::is_list_cut(pauses.len()) => None,
             (false, None) => Some("not paused".to_owned()),
             (false, Some(pause)) => {
                 let since = pause.lasted(now).map_or_else(|| "at an unknown time".to_owned(), ago);

@@ -20,9 +20,9 @@ use std::sync::Arc;
 pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{Exceptions, by_case};
 pub(crate) use discover::{
-    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK,
+    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK, Skipped,
     find_mistakes, find_queues, find_within, list_queues, open_beyond_reach, open_named, release_warnings,
-    skipped_tables, unsupported_releases,
+    unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};
@@ -180,6 +180,15 @@ impl Queue {
 
     pub fn channel(&self) -> Option<&str> {
         self.inner.profile.channel.as_deref()
+    }
+
+    /// A warning, if it has more channels than pgwake listens on.
+    pub(crate) fn describe_cut_channels(&self) -> Option<String> {
+        let most = self.inner.completed.channels_cut_at?;
+        Some(format!(
+            "the list of channels of {} is cut at {most}, so wake-ups on the others aren't counted",
+            self.name()
+        ))
     }
 
     /// Whether pgwake is still looking for its channel.

@@ -9,10 +9,10 @@ use tokio::join;
 use super::server_figures::{self, ReadOnlyDefault};
 use super::setup::Setup;
 use super::standby;
-use crate::model::{Reading, Role, Server, Trouble};
+use crate::model::{Reading, Role, Server, Trouble, describe_unlisted};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, BATCH, CatalogStamp, Found, Listing, Queue, QueueError};
+use crate::queue::{self, BATCH, CatalogStamp, Found, Listing, Queue, QueueError, Skipped};
 
 pub(super) struct Known {
     pub server: Server,
@@ -21,7 +21,8 @@ pub(super) struct Known {
     pub listing: Listing,
     /// The catalog just before the listing was made. `None` if it couldn't be read.
     pub stamp: Option<CatalogStamp>,
-    pub release_warnings: Vec<String>,
+    pub skipped: Vec<Skipped>,
+    release_warnings: Vec<String>,
 }
 
 /// Gives a session the short time limits of a pass.
@@ -53,7 +54,7 @@ impl Known {
         );
         let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
         limited?;
-        let Found { queues, listing } = found?;
+        let Found { queues, listing, skipped } = found?;
         if queues.is_empty() {
             return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
         }
@@ -80,8 +81,40 @@ impl Known {
             pid: session.pid(),
             queues: queues.iter().map(Queue::facts).collect(),
             unlisted: listing.unlisted,
+            denied: skipped
+                .iter()
+                .filter(|queue| queue.is_denied)
+                .map(|queue| queue.name.clone())
+                .collect(),
         };
-        Ok(Self { server, queues, read_only_default, listing, stamp: stamp.ok(), release_warnings })
+        Ok(Self {
+            server,
+            queues,
+            read_only_default,
+            listing,
+            stamp: stamp.ok(),
+            skipped,
+            release_warnings,
+        })
+    }
+
+    /// Warnings about queues that couldn't be opened.
+    pub(super) fn unopened(&self, session: &Session) -> Vec<String> {
+        const EXPLAINED: usize = 5;
+        let mut lines = session.left_out();
+        lines.extend(self.skipped.iter().take(EXPLAINED).map(Skipped::describe));
+        if self.skipped.len() > EXPLAINED {
+            lines.push(format!("more queues that aren't read: {}", self.skipped.len() - EXPLAINED));
+        }
+        lines
+    }
+
+    /// Warnings about all queues that aren't read, and about unsupported releases of libraries.
+    pub(super) fn left_out(&self, session: &Session) -> Vec<String> {
+        let mut lines = self.unopened(session);
+        lines.extend(describe_unlisted(self.server.unlisted));
+        lines.extend_from_slice(&self.release_warnings);
+        lines
     }
 
     /// The names of the queues whose rows now call for another time zone. `until` says how long to wait for a queue's

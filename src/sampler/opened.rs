@@ -70,10 +70,6 @@ impl Opened {
         Ok(Some(listing))
     }
 
-    pub(super) fn skipped_tables(&self) -> Vec<Profile> {
-        queue::skipped_tables(&self.known.listing, &self.profiles, &self.known.queues)
-    }
-
     /// Whether opening the queues once more would probably show nothing new.
     pub(super) fn is_settled(&self) -> bool {
         !self.is_catalog_new && self.known.queues.iter().all(Queue::is_settled)

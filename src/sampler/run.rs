@@ -22,10 +22,9 @@ use super::survey::Surveys;
 use crate::config::Sampling;
 use crate::model::{
     Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
-    Trouble, WorkerRow, describe_unlisted,
+    Trouble, WorkerRow,
 };
 use crate::postgres::{Backoff, Error, Slots, sqlstate};
-use crate::queue::profile::Profile;
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
@@ -110,33 +109,18 @@ impl Sampler {
 
     /// Warnings about queues that aren't read, and about unsupported releases of libraries.
     pub fn left_out(&self) -> Vec<String> {
-        let mut lines = [self.untrusted(), self.skipped()].concat();
-        lines.extend(describe_unlisted(self.open.known.server.unlisted));
-        lines.extend_from_slice(&self.open.known.release_warnings);
+        let mut lines = self.open.known.left_out(&self.open.session);
+        lines.extend(self.queues().iter().filter_map(Queue::describe_cut_channels));
         lines
     }
 
-    /// Warnings about queues that aren't read because of their owner.
-    pub(crate) fn untrusted(&self) -> Vec<String> {
-        self.open.session.left_out()
+    /// Warnings about queues that couldn't be opened.
+    pub(crate) fn unopened(&self) -> Vec<String> {
+        self.open.known.unopened(&self.open.session)
     }
 
-    /// The libraries' tables that couldn't be opened.
-    pub(crate) fn skipped_tables(&self) -> Vec<Profile> {
-        self.open.skipped_tables()
-    }
-
-    /// A warning for each of the first few [`Sampler::skipped_tables`].
-    pub(crate) fn skipped(&self) -> Vec<String> {
-        const NAMED: usize = 5;
-        let describe = |profile: &Profile| {
-            let table = profile.typed_table();
-            let name = profile.name.split(':').next().unwrap_or_default();
-            format!("{table} is a queue, too, but can't be read; --profile {name} shows why")
-        };
-        let all = self.skipped_tables();
-        let rest = (all.len() > NAMED).then(|| format!("more such tables: {}", all.len() - NAMED));
-        all.iter().take(NAMED).map(describe).chain(rest).collect()
+    pub(crate) fn skipped(&self) -> &[crate::queue::Skipped] {
+        &self.open.known.skipped
     }
 
     pub fn queues(&self) -> &[Queue] {

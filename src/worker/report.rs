@@ -8,7 +8,7 @@ use super::run::Run;
 use super::served_queue::ServedQueue;
 use super::sessions::SessionId;
 use super::stats::{CLAIMS_WINDOW, RECOVERY_WINDOW};
-use crate::model::{VERSION, WorkerRow};
+use crate::model::{Pause, VERSION, WorkerRow};
 use crate::postgres::{Backoff, Error};
 use crate::queue::ServerClock;
 
@@ -70,6 +70,7 @@ impl Run {
             self.suspects.forget_queue(at);
             self.served[at].set_paused(paused, Instant::now());
         }
+        self.warn_of_cut_pauses();
         self.heartbeat.is_in_flight = false;
         match report {
             Ok(clock) => {
@@ -90,6 +91,22 @@ impl Run {
                     // Wait a full interval: the heartbeat may have been stuck on a lock and held up claims.
                     self.heartbeat.at = Instant::now() + self.setup.settings.heartbeat;
                 }
+            }
+        }
+    }
+
+    fn warn_of_cut_pauses(&mut self) {
+        for at in 0..self.served.len() {
+            let is_cut = Pause::is_list_cut(self.served[at].paused.len());
+            let was_cut = std::mem::replace(&mut self.served[at].are_pauses_cut, is_cut);
+            if is_cut && !was_cut {
+                self.warn(
+                    at,
+                    format!(
+                        "the list of pauses is cut at {}, so jobs of the other paused types still run",
+                        Pause::MOST
+                    ),
+                );
             }
         }
     }

@@ -63,6 +63,7 @@ pub(super) struct ServedQueue {
     pub unknown_types: Vec<(String, Instant)>,
     /// Job types that a user has paused. An empty string means the whole queue.
     pub paused: Vec<String>,
+    pub are_pauses_cut: bool,
     pub checking_next_due: bool,
     /// The last claim failed.
     pub is_failing: bool,
@@ -97,6 +98,7 @@ impl ServedQueue {
             claim_limit: usize::MAX,
             unknown_types: Vec::new(),
             paused: Vec::new(),
+            are_pauses_cut: false,
             checking_next_due: false,
             is_failing: false,
             locked_until: None,

@@ -50,4 +50,5 @@ mod secrets;
 mod side_evidence;
 mod stuck_leases;
 mod time_zones;
+mod unread;
 mod verdicts;

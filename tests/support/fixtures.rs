@@ -126,6 +126,7 @@ pub fn server() -> Server {
         pid: 4100,
         queues: vec![queue("jobs", "pgwake_work"), queue("outbox", "pgwake_outbox")],
         unlisted: 0,
+        denied: Vec::new(),
     }
 }
 

@@ -42,7 +42,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
                 let total = read.and_then(|c| if c.more { c.total.current().copied() } else { Some(c.seen) });
                 let causes = read.map(|c| c.causes.iter().map(|cause| as_json(c, cause)).collect::<Vec<_>>());
                 json!({ "queue": b.queue, "read": seen, "is_sample": more, "failed": total, "causes": causes, "reason": why,
-                        "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
+                        "is_cut": read.map(|c| c.is_cut), "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
             })
             .collect();
         return print(&format!("{:#}\n", json!(all)));
@@ -101,6 +101,9 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
         counted(found.seen, "failed job")
     };
     let mut text = format!("{queue}: {of}{cancelled}\n");
+    if found.is_cut {
+        text += &format!("the list is cut: only the {} largest groups are shown\n", found.causes.len());
+    }
     for cause in &found.causes {
         let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
         let about = describe_cause(cause, backlog.taken_at, clock);

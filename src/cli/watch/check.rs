@@ -77,15 +77,16 @@ async fn check_queues(
         Ok(sampler) => sampler,
         Err(failure) => return Err(first_contact::explain(connect, failure).await),
     };
-    print_warnings(&[sampler.untrusted(), sampler.skipped()].concat());
+    print_warnings(&sampler.unopened());
     *unlisted = sampler.server().unlisted;
+    let unread = sampler.server().describe_unread();
     let mut look = Look::new(sampler, State::quiet(options.settings()));
     let rest = Box::pin(look.until_known(Depth::Findings, deadline));
     let left = deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
     let is_complete = timeout(left.mul_f64(SHARE_FOR_RATES), rest).await.ok().transpose()?.is_some();
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
     let watch = look.state.watch();
-    let (level, text) = check_listed(&watch.samples(), *unlisted, &watch, &ranges);
+    let (level, text) = check_listed(&watch.samples(), unread, &watch, &ranges);
     // Hundreds of queues may leave no time to measure rates. A problem that was found counts all the same.
     Ok(if is_complete || level > Level::Unknown { (level, text) } else { no_answer(args, *unlisted) })
 }

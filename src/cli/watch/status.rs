@@ -71,7 +71,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: StatusArgs) -> Outcome 
             connect,
             sampler.setup(),
             sampler.queues(),
-            &sampler.skipped_tables(),
+            sampler.skipped(),
         ))
         .await;
     }

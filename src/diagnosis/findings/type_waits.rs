@@ -240,7 +240,7 @@ fn ran_ago(facts: Facts<'_>, job_type: &str) -> Option<f64> {
 fn why_unserved(facts: Facts<'_>, job_type: &str) -> Option<String> {
     let own = facts.workers().unwrap_or_default();
     if !own.is_empty() {
-        let is_claimed = own.iter().any(|w| w.types.is_empty() || w.types.iter().any(|t| t == job_type));
+        let is_claimed = own.iter().any(|w| w.may_claim(job_type));
         return (!is_claimed).then(|| "no worker claims this type".to_owned());
     }
     let others = facts.live_library_workers().filter(|live| !live.is_empty())?;

@@ -105,6 +105,7 @@ pub static FAMILIES: &[Family] = &[
     metric("pgwake_wakeups_total", &["channel"], "Wake-ups that reached this exporter. One wake-up can stand for many jobs."),
     metric("pgwake_server_info", &["version", "role"], "Always 1. The labels are the server's version and its role, primary or standby.")
         .of_server(),
+    metric("pgwake_queue_denied", QUEUE, "1 for a queue that exists, but that this role may not read."),
     metric("pgwake_queues_unlisted", NONE, "Queues that aren't read, because the list is cut at 1,000 queues of each kind."),
     metric("pgwake_pass_duration_seconds", NONE, "How long the server worked on the newest sample.").with_value(|s| Some(s.cost.pass_ms / 1e3)),
     metric("pgwake_pass_interval_seconds", NONE, "Pause between two samples. It gets longer when samples cost too much.").with_value(|s| Some(s.cost.effective_ms as f64 / 1e3)),

@@ -142,6 +142,9 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
     if let Some(server) = watch.server.as_ref().filter(|_| up) {
         page.put("pgwake_server_info", &[&server.version, server.role.word()], 1.0);
         page.put("pgwake_queues_unlisted", &[], server.unlisted as f64);
+        for queue in &server.denied {
+            page.put("pgwake_queue_denied", &[queue], 1.0);
+        }
         // All samples of a pass have the same server-wide figures, so use the first.
         if let Some(sample) = watch.fresh(mono).next() {
             page.put_known(&[], sample, fresh_backlog(watch, sample));

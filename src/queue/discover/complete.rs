@@ -16,6 +16,7 @@ use crate::text::clean;
 pub(in crate::queue) struct Completed {
     /// Nothing shows that producers use the profile's default channel.
     pub is_channel_assumed: bool,
+    pub channels_cut_at: Option<usize>,
     pub doubt: Option<Doubt>,
     /// The table is for any application, and its state column doesn't take the profile's word for ready.
     pub has_other_words: bool,

@@ -15,6 +15,58 @@ use crate::text::clean;
 pub(crate) struct Found {
     pub queues: Vec<Queue>,
     pub listing: Listing,
+    pub skipped: Vec<Skipped>,
+}
+
+/// A queue that a search has found, and couldn't open.
+#[derive(Clone, Debug)]
+pub(crate) struct Skipped {
+    pub name: String,
+    pub relation: String,
+    pub why: String,
+    /// Whether a grant would help.
+    pub is_denied: bool,
+}
+
+impl Skipped {
+    pub(crate) fn describe(&self) -> String {
+        format!("queue {} isn't read: {}", self.name, self.why)
+    }
+}
+
+#[derive(Default)]
+struct Opened {
+    queues: Vec<Queue>,
+    skipped: Vec<Skipped>,
+    first_error: Option<QueueError>,
+}
+
+impl Opened {
+    fn skip(&mut self, profile: &Profile, error: QueueError) {
+        let why = match &error {
+            QueueError::Problem { problem, .. } => problem.to_string(),
+            other => other.to_string(),
+        };
+        // The session names the tables whose owner isn't trusted.
+        if !matches!(error, QueueError::Pg(Error::Untrusted(_))) {
+            let is_denied = is_denied(&error);
+            self.skipped.push(Skipped {
+                name: profile.name.clone(),
+                relation: profile.relation(),
+                why,
+                is_denied,
+            });
+        }
+        self.first_error.get_or_insert(error);
+    }
+}
+
+fn is_denied(error: &QueueError) -> bool {
+    match error {
+        QueueError::Problem { problem, .. } => matches!(problem, Problem::NoGrant { .. }),
+        QueueError::Pg(error) => error.trouble() == Trouble::NoPrivilege,
+        QueueError::NoQueue(_) => false,
+    }
 }
 
 /// Which queues a search opens.
@@ -55,7 +107,8 @@ pub(crate) async fn find_within(
 ) -> Result<Found, QueueError> {
     let profiles = &with_found_channels(or_builtin(profiles), before);
     let listing = Listing::read(session, profiles, &[]).await?;
-    let mut queues = open_listed(session, profiles, &listing, before, &[], reach).await?;
+    let Opened { mut queues, skipped, .. } =
+        open_listed(session, profiles, &listing, before, &[], reach).await?;
     if queues.is_empty() || chosen_queue(profiles).is_some() {
         let is_found = |old: &&Queue| {
             let relation = old.profile().relation();
@@ -64,7 +117,7 @@ pub(crate) async fn find_within(
         let missing: Vec<Queue> = before.iter().filter(|old| !is_found(old)).cloned().collect();
         queues.splice(0..0, missing);
     }
-    Ok(Found { queues, listing })
+    Ok(Found { queues, listing, skipped })
 }
 
 /// Opens only the queues with these names. They're found even beyond the limit of the list.
@@ -75,20 +128,11 @@ pub(crate) async fn open_named(
 ) -> Result<Vec<Queue>, QueueError> {
     let profiles = &or_builtin(profiles);
     let listing = Listing::read(session, profiles, names).await?;
-    open_listed(session, profiles, &listing, &[], names, Reach::Read).await
+    Ok(open_listed(session, profiles, &listing, &[], names, Reach::Read).await?.queues)
 }
 
 pub(crate) async fn list_queues(session: &Session, profiles: &[Profile]) -> Result<Listing, Error> {
     Listing::read(session, &or_builtin(profiles), &[]).await
-}
-
-/// The profiles of the libraries' tables that a search couldn't open beside the `open` queues.
-pub(crate) fn skipped_tables(listing: &Listing, profiles: &[Profile], open: &[Queue]) -> Vec<Profile> {
-    let profiles = &or_builtin(profiles);
-    if !is_search(profiles) || chosen_queue(profiles).is_some() {
-        return Vec::new();
-    }
-    unopened_tables(listing, profiles, open)
 }
 
 /// Opens the queues that [`Reach::Change`] has left out beside the `open` ones, as far as this role can read them.
@@ -143,7 +187,7 @@ async fn open_listed(
     before: &[Queue],
     only: &[String],
     reach: Reach,
-) -> Result<Vec<Queue>, QueueError> {
+) -> Result<Opened, QueueError> {
     let is_wanted = |profile: &Profile| only.is_empty() || only.contains(&profile.name);
     let tables = listing.library_tables(profiles);
     if is_search(profiles) {
@@ -173,7 +217,7 @@ async fn open_listed(
     required.retain(is_wanted);
     let mut queues = open_required(session, required, before).await?;
     queues.extend(missing);
-    Ok(queues)
+    Ok(Opened { queues, ..Opened::default() })
 }
 
 /// Opens queues that the user has named. Fails for a missing table, unless its queue is among `before`.
@@ -210,22 +254,23 @@ async fn open_existing(
     mut tables: Vec<Profile>,
     is_chosen: bool,
     reach: Reach,
-) -> Result<Vec<Queue>, QueueError> {
+) -> Result<Opened, QueueError> {
     let mut queues = Vec::new();
-    let mut refused = None;
-    let kind = |p: &Profile| (p.schema == "pgwake", !["jobs", "outbox"].contains(&p.table.as_str()));
-    let kinds: Vec<(bool, bool)> = plain.iter().map(kind).collect();
-    for (opened, (ours, is_other)) in open_each(session, plain).await.into_iter().zip(kinds) {
+    let mut found = Opened::default();
+    for (opened, profile) in open_each(session, plain.clone()).await.into_iter().zip(&plain) {
+        let ours = profile.schema == "pgwake";
+        let is_other = !["jobs", "outbox"].contains(&profile.table.as_str());
         match opened {
             Ok(queue) if queue.inner.completed.has_other_words => {}
             Ok(queue) => queues.push(queue),
+            Err(e) if !ours && is_denied(&e) => found.skip(profile, e),
             Err(QueueError::Problem { problem, .. }) if problem.is_absent() || !ours => {}
             // A queue that somebody created later must not lock out roles that may only use the others.
-            Err(e @ QueueError::Problem { .. }) if is_other => refused = refused.or(Some(e)),
-            Err(e @ QueueError::Pg(Error::Untrusted(_))) => refused = refused.or(Some(e)),
+            Err(e @ QueueError::Problem { .. }) if is_other => found.skip(profile, e),
+            Err(e @ QueueError::Pg(Error::Untrusted(_))) => found.skip(profile, e),
             // A saved profile may be meant for a table of this name in another database.
             Err(QueueError::Pg(e)) if !ours && !e.is_session_lost() && e.trouble() != Trouble::TimedOut => {
-                refused = refused.or(Some(e.into()));
+                found.skip(profile, e.into());
             }
             Err(e) => return Err(e),
         }
@@ -240,12 +285,13 @@ async fn open_existing(
     let taken: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     tables.retain(|table| !taken.contains(&table.relation()));
     tables.sort_by_key(|table| table.is_newly_known);
-    let has_others =
-        !queues.is_empty() || refused.is_some() || tables.iter().any(|table| !table.is_newly_known);
+    let has_others = !queues.is_empty()
+        || found.first_error.is_some()
+        || tables.iter().any(|table| !table.is_newly_known);
     if reach == Reach::Change && has_others {
         tables.retain(|table| !table.is_newly_known);
     }
-    for opened in open_each(session, tables).await {
+    for (opened, profile) in open_each(session, tables.clone()).await.into_iter().zip(&tables) {
         match opened {
             Ok(queue) => queues.push(queue),
             // The queue exists, so leaving it out would hide it.
@@ -253,12 +299,16 @@ async fn open_existing(
                 return Err(e.into());
             }
             // This role may not read the table, or the profile doesn't match this version of the library.
-            Err(e) => refused = refused.or(Some(e)),
+            Err(e) => found.skip(profile, e),
         }
     }
-    match refused {
-        // Fail only if no queue opened. Otherwise `pgwake doctor` reports the error.
-        Some(e) if queues.is_empty() => Err(e),
-        _ => Ok(queues),
+    if queues.is_empty()
+        && let Some(error) = found.first_error
+    {
+        return Err(error);
     }
+    // Several profiles may fit one table.
+    let mut named: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
+    found.skipped.retain(|skipped| !is_chosen && named.insert(skipped.relation.clone()));
+    Ok(Opened { queues, ..found })
 }

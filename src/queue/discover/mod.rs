@@ -22,7 +22,7 @@ pub use check_plans::CheckedStatement;
 pub(super) use complete::Completed;
 pub use detect::open_all;
 pub(crate) use detect::{
-    Found, Reach, find_queues, find_within, list_queues, open_beyond_reach, open_named, skipped_tables,
+    Found, Reach, Skipped, find_queues, find_within, list_queues, open_beyond_reach, open_named,
 };
 pub(crate) use listing::Listing;
 pub use open::{Problem, QueueError};

@@ -291,7 +291,7 @@ impl Queue {
         }
         let has_zoneless_times =
             table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
-        let completed =
+        let mut completed =
             Box::pin(complete(session, &mut profile, &batch.channels, has_zoneless_times)).await?;
         if let Some(library) = &mut profile.library {
             let met = match met {
@@ -308,6 +308,10 @@ impl Queue {
             Some(library) => {
                 if let Some(channels) = &library.channels_sql {
                     (profile.channel, profile.also) = find_channels(session, channels).await?;
+                    if profile.also.len() >= CHANNELS {
+                        profile.also.truncate(CHANNELS - 1);
+                        completed.channels_cut_at = Some(CHANNELS);
+                    }
                 }
                 let calls =
                     library.calls.iter().map(|function| session.ensure_trusted(Used::Function(function)));
@@ -431,7 +435,7 @@ const CHANNELS: usize = 1_000;
 
 /// Runs a profile's channel query. Returns the main channel and any additional ones.
 async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {
-    let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS}");
+    let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS} + 1");
     session.doubt(&sql);
     let rows = match session.query(&sql, &[]).await {
         Err(e) if e.is_session_lost() => return Err(e),

@@ -51,11 +51,11 @@ impl Queue {
         }
         let rows = self.query(session, sql, &[(&(limit + 1), Type::INT8)]).await?;
         let failures = rows.iter().map(Failure::read).collect::<Result<Vec<_>, Error>>()?;
-        let causes = self.group_by_cause(session, &failures).await?;
+        let grouped = self.group_by_cause(session, &failures).await?;
         let seen = failures.iter().filter(|job| !job.waits).count() as u64;
         let limit = limit.unsigned_abs();
         let more = seen > limit || self.may_miss(JobState::Failed);
-        Ok(Causes { causes, seen: seen.min(limit), more, ..Causes::default() })
+        Ok(Causes { seen: seen.min(limit), more, ..grouped })
     }
 
     /// The largest group comes first.
@@ -63,11 +63,13 @@ impl Queue {
         &self,
         session: &Session,
         failures: &[Failure],
-    ) -> Result<Vec<Cause>, Error> {
+    ) -> Result<Causes, Error> {
         let mut groups = group(failures);
+        let is_cut = groups.len() > MAX_CAUSES;
         groups.truncate(MAX_CAUSES);
         self.complete_examples(session, &mut groups).await?;
-        Ok(groups.into_iter().map(|group| group.cause).collect())
+        let causes = groups.into_iter().map(|group| group.cause).collect();
+        Ok(Causes { causes, seen: failures.len() as u64, is_cut, ..Causes::default() })
     }
 
     /// Replaces excerpts with whole errors. An excerpt stays if its job has changed or can't be read.

@@ -55,8 +55,10 @@ impl Queue {
             // The library doesn't have this state.
             return Ok(ByType::default());
         }
-        let rows =
-            self.query(session, sql, &[(&(limit + 1), Type::INT8), (&MAX_TYPES, Type::INT8)]).await?;
+        let mut rows =
+            self.query(session, sql, &[(&(limit + 1), Type::INT8), (&(MAX_TYPES + 1), Type::INT8)]).await?;
+        let is_cut = rows.len() > MAX_TYPES as usize;
+        rows.truncate(MAX_TYPES as usize);
         let seen: i64 = rows.first().map_or(Ok(0), |r| r.field(4))?;
         Ok(ByType {
             types: rows
@@ -75,6 +77,7 @@ impl Queue {
                 .collect::<Result<_, Error>>()?,
             seen: u64::try_from(seen.min(limit)).unwrap_or(0),
             more: seen > limit || self.may_miss(state),
+            is_cut,
             ..ByType::default()
         })
     }

@@ -12,9 +12,10 @@ use crate::text::clean;
 
 fn list_sql() -> String {
     let (counters, times) = (Counters::NAMES.join(", "), TIMES.join(", "));
+    let types = WorkerRow::MOST_TYPES + 1;
     format!(
         "select name, ledger, host, pid, version, started_at, seen_at, array[{counters}], array[{times}], budget, reconnects,
-           array(select left(t.name, 200) from jsonb_array_elements_text(whole -> 'types') t(name) limit 1000),
+           array(select left(t.name, 200) from jsonb_array_elements_text(whole -> 'types') t(name) limit {types}),
            (whole ->> 'backend')::int
          from (select * from pgwake.workers
                where ledger = $1 and seen_at > now() - interval '1 hour'

@@ -5,7 +5,7 @@ use tokio_postgres::types::Type;
 
 use super::causes::Failure;
 use super::sql::EXTENT;
-use crate::model::{Cause, JobState, TypeCount, as_age};
+use crate::model::{Causes, JobState, TypeCount, as_age};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::plans::{AS_MONITOR, Affordable, Part, flaw, relations, sizes};
 use crate::queue::{Queue, Scan};
@@ -140,7 +140,7 @@ impl Queue {
         pages: &[u64],
         thinning: u64,
         limit: u64,
-    ) -> Result<Vec<Cause>, Error> {
+    ) -> Result<Causes, Error> {
         let sql = self.builder().failures_on_pages(&scan.sources_of(JobState::Failed));
         let pages = signed(pages);
         let thinning = thinning.cast_signed();

@@ -84,7 +84,7 @@ impl Queue {
         };
         let mut all = vec![select(&pauses.list, false)];
         all.extend(pauses.kinds.as_deref().map(|kinds| select(kinds, true)));
-        Ok(format!("{} order by 1 limit 1000", all.join(" union all ")))
+        Ok(format!("{} order by 1 limit {}", all.join(" union all "), Pause::MOST + 1))
     }
 
     /// Why pgwake doesn't pause (`on`) or resume this library's jobs, although it reads its pauses.

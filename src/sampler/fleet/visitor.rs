@@ -9,10 +9,10 @@ use super::outage::Missed;
 use super::rounds::{Reader, Rounds};
 use super::setup::{Origin, Shared};
 use crate::config::Sampling;
-use crate::model::{FleetEvent, Member, MemberKind, Sample, Trouble, Visit, describe_unlisted};
+use crate::model::{FleetEvent, Member, MemberKind, Sample, Trouble, Visit};
 use crate::postgres::{Conninfo, Error, Session, sqlstate};
 use crate::queue::profile::Profile;
-use crate::queue::{BATCH, CatalogStamp, Queue, QueueError};
+use crate::queue::{BATCH, CatalogStamp, Queue, QueueError, Skipped};
 use crate::sampler::known::{Known, limit_passes};
 use crate::sampler::passes::{Extent, Passes, Site};
 use crate::sampler::server_figures;
@@ -218,9 +218,7 @@ impl<'a> Visitor<'a> {
         self.passes.histories.retain(|name, _| known.queues.iter().any(|queue| queue.name() == name));
         self.passes.activity.forget_plans();
         self.passes.census.surveys.forget_queues();
-        self.left_out = session.left_out();
-        self.left_out.extend(describe_unlisted(known.server.unlisted));
-        self.left_out.append(&mut known.release_warnings);
+        self.left_out = known.left_out(session);
         Ok(Some(known))
     }
 
@@ -228,11 +226,21 @@ impl<'a> Visitor<'a> {
         let found = find_tables(session, &[], self.profiles).await?;
         let guessed: Vec<Profile> = found.sure().map(|draft| draft.profile()).collect();
         if guessed.is_empty() {
-            let untrusted =
-                found.unread.into_iter().find(|(_, error)| matches!(error, Error::Untrusted(_)));
-            return Err(untrusted.map_or(QueueError::NoQueue(String::new()), |(_, error)| error.into()));
+            let unread =
+                found.unread.into_iter().min_by_key(|(_, error)| !matches!(error, Error::Untrusted(_)));
+            return Err(unread.map_or(QueueError::NoQueue(String::new()), |(_, error)| error.into()));
         }
-        Known::find(session, &self.setup, &guessed, &[]).await
+        let mut known = Known::find(session, &self.setup, &guessed, &[]).await?;
+        for (table, error) in found.unread {
+            let is_denied = error.trouble() == Trouble::NoPrivilege;
+            known.skipped.push(Skipped {
+                name: table.clone(),
+                relation: table,
+                why: error.to_string(),
+                is_denied,
+            });
+        }
+        Ok(known)
     }
 
     fn share(&self, queue: &mut Queue) {

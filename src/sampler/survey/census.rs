@@ -37,6 +37,8 @@ const OUTDATED: f64 = 0.05;
 #[derive(Clone, Debug)]
 struct Groups<T> {
     groups: Vec<T>,
+    /// Whether the smallest groups were left out.
+    is_cut: bool,
     /// Whether all jobs were read.
     is_whole: bool,
     /// Whether that was in this very pass.
@@ -173,11 +175,13 @@ async fn sample_types(
 ) -> Result<(Groups<TypeCount>, f64), Error> {
     let mut all: Vec<(TypeCount, Estimate)> = Vec::new();
     let mut is_whole = true;
+    let mut is_cut = false;
     let mut pages = 0.0;
     for (part, spread) in found.parts.iter().zip(spreads(of, found, scale)) {
         let types =
             of.queue.types_on_pages(of.session, &part.scan, of.state, &spread.pages, MAX_TYPES).await?;
-        is_whole &= spread.stride == 1.0 && (types.len() as i64) < MAX_TYPES;
+        is_cut |= types.len() as i64 >= MAX_TYPES;
+        is_whole &= spread.stride == 1.0 && !is_cut;
         pages += spread.pages.len() as f64 * part.partitions;
         for sampled in types {
             let estimate = spread.estimate(sampled.found.jobs, sampled.unevenness, sampled.densest);
@@ -196,7 +200,10 @@ async fn sample_types(
             ..of_type
         });
     }
-    Ok((Groups { groups, is_whole, is_exact: is_whole && found.jobs.exact_value().is_some() }, pages))
+    Ok((
+        Groups { groups, is_cut, is_whole, is_exact: is_whole && found.jobs.exact_value().is_some() },
+        pages,
+    ))
 }
 
 /// `first` has the types of the first jobs, which were read just now.
@@ -211,6 +218,7 @@ fn add_types(first: &mut ByType, census: Groups<TypeCount>) {
         }
     }
     first.types.sort_by_key(|of| std::cmp::Reverse(of.jobs));
+    first.is_cut |= census.is_cut;
     first.has_all_types = census.is_whole;
     if census.is_exact {
         first.types.iter_mut().for_each(|of| of.is_estimate = false);
@@ -224,7 +232,15 @@ async fn count_causes(of: Subject<'_>, scale: f64) -> Result<(Groups<Cause>, f64
     let mut all = of.queue.causes(of.session, (of.sampling.cap as f64 * scale) as i64).await?;
     all.causes.iter_mut().for_each(|cause| cause.is_estimate = !all.more);
     // Each job may be on a page of its own.
-    Ok((Groups { groups: all.causes, is_whole: !all.more, is_exact: !all.more }, all.seen as f64))
+    Ok((
+        Groups {
+            groups: all.causes,
+            is_whole: !all.more,
+            is_exact: !all.more && !all.is_cut,
+            is_cut: all.is_cut,
+        },
+        all.seen as f64,
+    ))
 }
 
 async fn sample_causes(
@@ -239,9 +255,8 @@ async fn sample_causes(
     let jobs = found.jobs.value().copied().unwrap_or(0);
     let wanted = (ERRORS as f64 * scale).max(1.0);
     let thinning = (jobs as f64 / spread.stride / wanted).ceil().max(1.0) as u64;
-    let mut groups =
+    let Causes { causes: mut groups, seen: read, is_cut, .. } =
         of.queue.causes_on_pages(of.session, &part.scan, &spread.pages, thinning, ERRORS * 2).await?;
-    let read: u64 = groups.iter().map(|cause| cause.jobs).sum();
     let is_even = read < ERRORS * 2;
     let is_whole = is_even && thinning == 1 && spread.stride == 1.0;
     for cause in &mut groups {
@@ -256,8 +271,8 @@ async fn sample_causes(
             (cause.jobs, cause.is_estimate) = (jobs, true);
         }
     }
-    let is_exact = is_whole && found.jobs.exact_value().is_some();
-    Ok((Groups { groups, is_whole, is_exact }, spread.pages.len() as f64 * part.partitions))
+    let is_exact = is_whole && !is_cut && found.jobs.exact_value().is_some();
+    Ok((Groups { groups, is_whole, is_exact, is_cut }, spread.pages.len() as f64 * part.partitions))
 }
 
 /// `newest` has the causes of the newest jobs, which were read just now.
@@ -274,6 +289,7 @@ fn add_causes(newest: &mut Causes, census: Groups<Cause>) {
             None => newest.causes.push(Cause { retrying: 0, last_retry: None, ..sampled }),
         }
     }
+    newest.is_cut |= census.is_cut;
     newest.causes.sort_by_key(|cause| std::cmp::Reverse((cause.jobs, cause.retrying)));
     if census.is_exact {
         newest.causes.iter_mut().for_each(|cause| cause.is_estimate = false);

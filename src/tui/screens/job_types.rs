@@ -117,6 +117,11 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     let mut pieces = vec![ui.piece(if is_brief { "Jobs" } else { "Jobs by type" }, Role::Title)];
     pieces.extend(filter_title(ui, List::Types));
     let Some(b) = ui.app.backlog() else { return pieces };
+    if let Some(cut) =
+        JobState::ALL.iter().filter_map(|state| b.jobs_in(*state).value()).find(|of| of.is_cut)
+    {
+        pieces.push(ui.piece(format!(" · list cut at {}", cut.types.len()), Role::Accent));
+    }
     if let Some(looked) = b.ready.value().filter(|l| l.more) {
         let text = if looked.types.iter().any(|of| of.is_estimate) {
             " · ready jobs by a sample".to_owned()

@@ -57,6 +57,9 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         title.push(ui.piece(format!(" · not counting {} cancelled", jobs.value), Role::Dim));
     }
     let causes = ui.app.backlog().map(|b| &b.causes);
+    if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.is_cut) {
+        title.push(ui.piece(format!(" · list cut at {}", found.causes.len()), Role::Accent));
+    }
     if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.more) {
         let text = if found.total.is_current() {
             " · by a sample".to_owned()

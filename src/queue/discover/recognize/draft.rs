@@ -112,11 +112,6 @@ impl Draft {
         self.layout().name.as_deref().unwrap_or(&self.shape.table)
     }
 
-    /// Whether this profile's library has the table.
-    pub(crate) fn is_table_of(&self, profile: &Profile) -> bool {
-        profile.has_table(&self.shape.schema, &self.shape.table)
-    }
-
     /// The profile, filled in for this table. `None` if it describes another, which may have the same name in another
     /// database.
     pub(crate) fn fit(&self, profile: &Profile) -> Option<Profile> {
