@@ -68,7 +68,10 @@ impl Draft {
         let (text, takes_text) = match topic {
             Topic::Word(word) => (format!("What does the state {word} mean?"), false),
             Topic::Wordless(state) => (format!("Which word means {}?", state.word()), true),
-            Topic::Dropouts => ("What about these jobs?".to_owned(), false),
+            Topic::Dropouts => {
+                let condition = self.layout().conditions.unclear.as_deref().unwrap_or_default();
+                (format!("What about the jobs where {}?", self.readable(condition)), false)
+            }
             Topic::Marker => ("What happens to a row when its job is done?".to_owned(), false),
             Topic::Clock(name) if self.is_number(name) => {
                 (format!("What does {name} count since 1970?"), false)

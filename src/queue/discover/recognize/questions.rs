@@ -160,7 +160,7 @@ impl Draft {
     }
 
     /// A condition without the quotes and prefixes that a person wouldn't write.
-    fn readable(&self, sql: &str) -> String {
+    pub(super) fn readable(&self, sql: &str) -> String {
         let plain = |text: String, column: &Column| {
             text.replace(&format!("t.{}", quote_ident(&column.name)), &sql_name(&column.name))
         };

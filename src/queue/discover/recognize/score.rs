@@ -22,7 +22,7 @@ const RECORDS: &str = "order$ invitation$ invite$ ticket$ payment$ user$ account
 /// Columns that people fill in or read.
 const FOR_PEOPLE: &str = "^title$ assignee assignedto reporter salary company price amount currency password \
                           firstname lastname duedate approv reviewer reviewed codehash ^otp ^readat$ ^isread$";
-const RECURRING: &str = "cron+!id$+!key+!secret+!token lastrun";
+const RECURRING: &str = "cron+!id$+!key+!secret+!token lastrun checkinterval pollinterval syncinterval";
 
 pub(super) struct Score {
     pub points: i32,
