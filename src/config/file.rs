@@ -105,6 +105,7 @@ const TARGETS: &str = r##"
 # profiles = ["jobs"]      # show only these queues
 # trust = ["shop_owner"]   # with a powerful role, also read the tables of this owner; see docs/safety.md
 # each_database = true     # with --fleet, show all databases of this server
+# exclude_databases = []   # except those that match one of these patterns
 #
 # [targets.staging]
 # conninfo = "postgres://me@staging.example/orders?sslmode=require"

@@ -26,6 +26,8 @@ pub struct Target {
     pub has_password: bool,
     /// In a fleet, it stands for all databases of its server.
     pub each_database: bool,
+    /// Patterns for the databases that a fleet leaves out of that list.
+    pub exclude_databases: Vec<String>,
 }
 
 impl fmt::Debug for Target {
@@ -42,8 +44,17 @@ impl fmt::Debug for Target {
 }
 
 /// Keys of a target that aren't connection options.
-const TARGET_KEYS: [&str; 8] =
-    ["conninfo", "listen", "label", "bar", "read_only", "profiles", "trust", "each_database"];
+const TARGET_KEYS: [&str; 9] = [
+    "conninfo",
+    "listen",
+    "label",
+    "bar",
+    "read_only",
+    "profiles",
+    "trust",
+    "each_database",
+    "exclude_databases",
+];
 
 impl Target {
     pub(super) fn read(name: &str, section: &Section, line: usize) -> Result<Self, Mistake> {
@@ -70,6 +81,7 @@ impl Target {
                 "bar" => target.bar = Some(colour(value).map_err(wrong)?),
                 "read_only" => target.read_only = switch(value).map_err(wrong)?,
                 "each_database" => target.each_database = switch(value).map_err(wrong)?,
+                "exclude_databases" => target.exclude_databases = words(value).map_err(wrong)?,
                 "profiles" => target.profiles = words(value).map_err(wrong)?,
                 "trust" => target.trust = words(value).map_err(wrong)?,
                 _ if keyword(key).is_some() => {

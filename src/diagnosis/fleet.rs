@@ -1,11 +1,15 @@
 //! What is known about the databases of a fleet, and the rows that it makes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
+
 use super::finding::Level;
 use super::findings::is_of_all_databases;
+use super::fleet_pattern::GivenPattern;
+use super::fleet_servers::{ServerNames, Servers};
 use super::queue_row::{self, QueueRow, RowKind, verdict};
 use super::watch::Watch;
 use crate::config::Thresholds;
@@ -15,6 +19,8 @@ use crate::model::{
 use crate::text::{age, count, counted};
 
 const NO_QUEUE: &str = "no job queue";
+/// How long a member gets to answer although others at its address have failed. It may be on another server.
+const OWN_CHANCE: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub struct Fleet {
@@ -22,20 +28,24 @@ pub struct Fleet {
     thresholds: Thresholds,
     fallback_s: f64,
     databases: BTreeMap<String, Database>,
+    servers: Servers,
+    pub(crate) pattern: Option<GivenPattern>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Database {
     pub member: Member,
     /// Whether its last answer had queues. That stays during an outage.
-    has_queues: bool,
+    pub has_queues: bool,
+    /// When the server of its last answer started.
+    pub(super) server_started: Option<DateTime<Utc>>,
     /// Whether another look follows soon.
     looks_again: bool,
     pub watch: Watch,
     pub down: Option<Down>,
     /// When it last answered (monotonic).
     answered_at: Option<Duration>,
-    unlisted: Unlisted,
+    pub unlisted: Unlisted,
     /// The rows of the last look, as of its time.
     rows: Vec<QueueRow>,
 }
@@ -64,24 +74,45 @@ pub struct FleetView {
     pub(crate) empty: usize,
     /// Listed databases that this role may not connect to.
     pub(crate) closed: usize,
+    /// The closed ones that have a row, because they were watched before.
+    pub(crate) closed_with_row: usize,
 }
 
 impl Fleet {
     /// `fallback_s` is the fallback interval of the workers, in seconds.
     pub fn new(title: String, thresholds: Thresholds, fallback_s: f64) -> Self {
-        Self { title, thresholds, fallback_s, databases: BTreeMap::new() }
+        Self {
+            title,
+            thresholds,
+            fallback_s,
+            databases: BTreeMap::new(),
+            servers: Servers::default(),
+            pattern: None,
+        }
     }
 
     pub fn add(&mut self, name: &str, event: FleetEvent, mono: Duration) {
         match event {
             FleetEvent::Joined(member) => {
+                self.servers.join(name, &member);
                 let watch = Watch::in_fleet(self.thresholds, self.fallback_s);
                 self.databases.insert(name.to_owned(), Database::new(member, watch));
             }
-            FleetEvent::Left => drop(self.databases.remove(name)),
+            FleetEvent::Left => {
+                self.servers.leave(name);
+                self.databases.remove(name);
+            }
+            FleetEvent::ServerStarted(started) => {
+                if let Some(database) = self.databases.get_mut(name) {
+                    self.servers.note_start(name, database.server_started.replace(started), started);
+                }
+            }
             event => {
                 if let Some(database) = self.databases.get_mut(name) {
                     database.add(event, mono);
+                    if let Some(sample) = database.watch.newest().next() {
+                        self.servers.note_answer(name, sample.taken_at);
+                    }
                 }
             }
         }
@@ -102,19 +133,66 @@ impl Fleet {
         let is_unknown = |row: &QueueRow| row.verdict.name == "connecting";
         !self.databases().any(looks_again)
             && (!self.databases().any(Database::is_awaited)
-                || self.databases().any(|it| it.down.is_some())
+                || mono >= OWN_CHANCE
+                    && self.databases().any(|it| it.down.is_some())
                     && !self.view(mono).rows.iter().any(is_unknown))
     }
 
-    pub fn view(&self, mono: Duration) -> FleetView {
-        let mut servers: BTreeMap<&str, Vec<&Database>> = BTreeMap::new();
-        for database in self.databases() {
-            servers.entry(&database.member.server).or_default().push(database);
+    /// The names of each member's server, by the member's name.
+    pub(crate) fn server_names(&self) -> HashMap<&str, ServerNames> {
+        self.servers.names()
+    }
+
+    /// How to leave out the listed databases among `rows` that can't be read for a reason of their own.
+    pub(super) fn how_to_exclude(&self, rows: &[QueueRow], at_most: usize) -> Option<String> {
+        let pattern = self.pattern.as_ref()?;
+        let mut parts = Vec::new();
+        for row in rows {
+            if matches!(row.kind, RowKind::Outage(OutageKind::Database | OutageKind::Closed))
+                && parts.len() < at_most
+                && let Some(database) = self.database(&row.target)
+            {
+                parts.extend(pattern.excluding(&database.member, self.databases().map(|it| &it.member)));
+            }
         }
-        let mut rows: Vec<QueueRow> = servers
-            .iter()
-            .flat_map(|(server, databases)| rows_of_server(server, databases, mono))
-            .collect();
+        (!parts.is_empty()).then(|| pattern.advice(&parts))
+    }
+
+    /// A server can be out of reach at one of its addresses, but its findings are the same at all of them.
+    fn rows(&self, mono: Duration) -> Vec<QueueRow> {
+        let names = self.server_names();
+        let mut servers: BTreeMap<&str, Vec<&Database>> = BTreeMap::new();
+        let mut readable: HashMap<&str, usize> = HashMap::new();
+        for (name, database) in &self.databases {
+            let server = &names[name.as_str()];
+            servers.entry(&server.at_address).or_default().push(database);
+            *readable.entry(&server.in_fleet).or_default() +=
+                usize::from(database.has_queues && database.down.is_none());
+        }
+        let mut rows = Vec::new();
+        let mut findings: BTreeMap<&str, Vec<QueueRow>> = BTreeMap::new();
+        for mut row in
+            servers.iter().flat_map(|(server, databases)| rows_at_address(server, databases, mono))
+        {
+            if row.kind == RowKind::Server
+                && let Some(server) = names.get(row.target.as_str())
+            {
+                findings.entry(&server.in_fleet).or_default().push(row);
+                continue;
+            }
+            if let Some(advice) = self.how_to_exclude(std::slice::from_ref(&row), 1) {
+                row.verdict.detail = format!("{} · {advice}", row.verdict.detail);
+            }
+            rows.push(row);
+        }
+        for (server, found) in findings {
+            rows.extend(merge_findings(server, found, readable[server]));
+        }
+        rows
+    }
+
+    pub fn view(&self, mono: Duration) -> FleetView {
+        let mut rows = self.rows(mono);
         queue_row::sort(&mut rows);
         let count = |is_it: fn(&Database) -> bool| self.databases().filter(|it| is_it(it)).count();
         FleetView {
@@ -128,6 +206,9 @@ impl Fleet {
             awaited: count(Database::is_awaited),
             empty: count(|it| matches!(it.member.kind, MemberKind::Listed(_)) && !it.is_counted()),
             closed: self.databases().map(|it| it.unlisted.closed).sum(),
+            closed_with_row: count(|it| {
+                it.down.as_ref().is_some_and(|it| it.outage.kind == OutageKind::Closed)
+            }),
         }
     }
 }
@@ -141,7 +222,7 @@ impl FleetView {
             (self.unreachable, "can't be read"),
             (self.awaited, "not read yet"),
             (self.empty, "more without a queue"),
-            (self.closed, "more closed to this role"),
+            (self.closed.saturating_sub(self.closed_with_row), "more closed to this role"),
         ];
         let others = others.into_iter().filter(|(n, _)| *n > 0);
         std::iter::once(all)
@@ -156,6 +237,7 @@ impl Database {
         Self {
             member,
             has_queues: false,
+            server_started: None,
             looks_again: false,
             watch,
             down: None,
@@ -182,7 +264,7 @@ impl Database {
                 self.rows.clear();
             }
             FleetEvent::Listed(unlisted) => self.unlisted = unlisted,
-            FleetEvent::Joined(_) | FleetEvent::Left => {}
+            FleetEvent::Joined(_) | FleetEvent::Left | FleetEvent::ServerStarted(_) => {}
         }
         (self.down, self.answered_at) = (None, Some(mono));
     }
@@ -226,6 +308,15 @@ impl Database {
     /// A row that says why something isn't known.
     fn row(&self, kind: RowKind, name: &'static str, headline: &str, detail: &str) -> QueueRow {
         self.own(QueueRow::new(kind, &self.member.name, verdict(name, Level::Unknown, headline, detail)))
+    }
+
+    /// The level of its server's worst problem, as its last look saw it.
+    pub(super) fn server_level(&self) -> Option<Level> {
+        self.rows
+            .iter()
+            .filter(|row| row.finding().is_some_and(is_of_all_databases))
+            .map(QueueRow::level)
+            .max()
     }
 
     pub(crate) fn is_awaited(&self) -> bool {
@@ -315,16 +406,14 @@ fn stale(mut row: QueueRow) -> QueueRow {
     QueueRow { is_stale: true, ..row }
 }
 
-fn rows_of_server(server: &str, databases: &[&Database], mono: Duration) -> Vec<QueueRow> {
+fn rows_at_address(server: &str, databases: &[&Database], mono: Duration) -> Vec<QueueRow> {
     let lost = lost_together(databases, mono);
     let is_lost = |it: &Database| lost.iter().any(|lost| std::ptr::eq(*lost, it));
     let is_crowded =
         |it: &Database| it.down.as_ref().is_some_and(|it| it.outage.kind == OutageKind::Crowded);
     let crowded: Vec<&Database> = databases.iter().copied().filter(|it| is_crowded(it)).collect();
     let rest = databases.iter().filter(|it| !is_lost(it) && !is_crowded(it)).flat_map(|it| it.rows(mono));
-    let (of_server, mut rows): (Vec<_>, Vec<_>) = rest.partition(|row| row.kind == RowKind::Server);
-    let readable = databases.iter().filter(|it| it.has_queues && it.down.is_none()).count();
-    rows.extend(merge_findings(server, of_server, readable));
+    let mut rows: Vec<QueueRow> = rest.collect();
     rows.extend(shared_outage_row(server, &lost, mono));
     match crowded.as_slice() {
         [only] => rows.extend(only.rows(mono)),

@@ -1,11 +1,13 @@
 //! Output of `pgwake check --fleet`: one line for all databases.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+use chrono::{DateTime, Utc};
 
 use super::check::{Ranges, find_problems, line, with_unseen};
 use super::finding::Level;
-use super::fleet::{Fleet, FleetView};
+use super::fleet::{Database, Fleet, FleetView};
 use super::queue_row::{QueueRow, RowKind};
 use crate::model::OutageKind;
 use crate::text::count;
@@ -16,11 +18,13 @@ const NAMED: usize = 12;
 /// Returns the worst level of all databases, and the plugin's output line.
 pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, String) {
     let view = fleet.view(mono);
-    let (mut problems, mut unseen, mut servers) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    let judges = judges_of_servers(fleet, mono);
+    let mut problems = Vec::new();
+    let mut unseen = BTreeSet::new();
     let mut too_early = Vec::new();
     for database in fleet.databases() {
         let Some(watch) = database.current(mono) else { continue };
-        let with_server = servers.insert(&database.member.server);
+        let with_server = database.server_started.is_none_or(|it| std::ptr::eq(judges[&it], database));
         let (found, _) = find_problems(&watch.samples(), watch, ranges, with_server);
         let name = &database.member.name;
         problems.extend(found.all.into_iter().map(|(level, text)| (level, format!("{name} / {text}"))));
@@ -46,7 +50,24 @@ pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, S
     let named: Vec<String> = problems.into_iter().take(NAMED).map(|(_, text)| text).chain(more).collect();
     let all = view.describe().join(", ");
     let text = if named.is_empty() { all } else { format!("{} ({all})", named.join(", ")) };
-    (worst, format!("{} | {data}", line(worst, &with_unseen(text, unseen))))
+    let mut text = with_unseen(text, unseen);
+    if let Some(advice) = fleet.how_to_exclude(&view.rows, NAMED) {
+        text = format!("{text}; {advice}");
+    }
+    (worst, format!("{} | {data}", line(worst, &text)))
+}
+
+/// For each server, the database that saw it at its worst. Roles differ in what they may see.
+fn judges_of_servers(fleet: &Fleet, mono: Duration) -> BTreeMap<DateTime<Utc>, &Database> {
+    let mut judges = BTreeMap::new();
+    for database in fleet.databases().filter(|it| it.current(mono).is_some()) {
+        let Some(started) = database.server_started else { continue };
+        let judge = judges.entry(started).or_insert(database);
+        if database.server_level() > judge.server_level() {
+            *judge = database;
+        }
+    }
+    judges
 }
 
 /// What a row says about queues that weren't read.

@@ -13,6 +13,8 @@ mod finding;
 mod findings;
 pub(crate) mod fleet;
 pub(crate) mod fleet_check;
+pub(crate) mod fleet_pattern;
+mod fleet_servers;
 mod forecast;
 pub mod headline;
 mod health;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::{Backlog, Sample, Server};
@@ -11,7 +12,7 @@ use super::{Backlog, Sample, Server};
 pub struct Member {
     /// Unique in the fleet, and cleaned: `billing`, or `shop/tenant_7` for a listed database.
     pub name: String,
-    /// `host:port`. Members with the same text are on the same server.
+    /// `host:port`. It may lead to several servers, as a pooler's does.
     pub server: String,
     /// Which of the selected targets it belongs to.
     pub origin: usize,
@@ -61,6 +62,8 @@ pub enum OutageKind {
     Trust,
     /// pgwake didn't try, because a pooler would keep one of the last free connections.
     Crowded,
+    /// The server's list says that this role can't connect to it any more.
+    Closed,
 }
 
 /// One look at a database.
@@ -79,7 +82,7 @@ pub struct Visit {
 /// The databases that a server's list leaves out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Unlisted {
-    /// Those that this role may not connect to.
+    /// Those that this role may not connect to, or that allow no connections.
     pub closed: usize,
     pub is_cut: bool,
 }
@@ -89,6 +92,8 @@ pub enum FleetEvent {
     Joined(Member),
     Left,
     Listed(Unlisted),
+    /// When the member's server started, which tells it from other servers. It comes before `Read`.
+    ServerStarted(DateTime<Utc>),
     Read(Box<Visit>),
     NoQueue,
     Failed(Outage),
@@ -97,4 +102,7 @@ pub enum FleetEvent {
 /// Receives the events of a fleet, each with the name of its member. It must not wait.
 pub(crate) trait FleetSink {
     fn emit(&self, name: &str, event: FleetEvent);
+
+    /// Whether the member's last answer had queues.
+    fn has_queues(&self, name: &str) -> bool;
 }

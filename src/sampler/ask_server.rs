@@ -1,7 +1,10 @@
 //! The statements of a fast pass that are about the server and its sessions.
 
+use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use chrono::{DateTime, Utc};
 use parking_lot::Mutex;
 use tokio::join;
 
@@ -36,6 +39,22 @@ pub(super) struct ServerAnswers {
 /// The figures of a server, for all its databases in a fleet.
 #[derive(Default)]
 pub(super) struct SharedFigures(Mutex<Option<(Figures, Instant)>>);
+
+/// The figures of each server behind one address, by the time at which it started.
+#[derive(Default)]
+pub(super) struct FiguresByServer(Mutex<HashMap<DateTime<Utc>, Arc<SharedFigures>>>);
+
+impl FiguresByServer {
+    /// A database whose server isn't known shares nothing.
+    pub(super) fn of_server(&self, started: Option<DateTime<Utc>>) -> Arc<SharedFigures> {
+        let Some(started) = started else { return Arc::default() };
+        let mut servers = self.0.lock();
+        if !servers.contains_key(&started) {
+            servers.retain(|_, figures| Arc::strong_count(figures) > 1 || figures.fresh().is_some());
+        }
+        servers.entry(started).or_default().clone()
+    }
+}
 
 #[derive(Clone)]
 struct Figures {

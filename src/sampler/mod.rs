@@ -40,7 +40,7 @@ mod worker_steps;
 
 pub(crate) use attention::Shown;
 pub use event_buffer::{EventBuffer, log_note};
-pub(crate) use fleet::{Crowdings, FleetSetup, Origin, watch_fleet};
+pub(crate) use fleet::{Crowdings, FleetSetup, Origin, Patterns, watch_fleet};
 pub use run::{Sampler, pause};
 pub(crate) use runner::{Controls, Depth, Progress, Runner};
 pub use setup::Setup;

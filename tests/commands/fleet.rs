@@ -133,6 +133,8 @@ fn a_wrong_selection_gets_one_line() {
     for (config, args, said) in [
         (&config, &["--fleet=biling"][..], "did you mean billing"),
         (&config, &["--fleet=billing,x/y"], "matches x/y"),
+        (&config, &["--fleet=!biling"], "did you mean billing"),
+        (&config, &["--fleet=!billing"], "excludes every target"),
         (&config, &["--fleet="], "the pattern is empty"),
         (&config, &["--fleet", "billing"], "--fleet=PATTERN"),
         (&none, &["--fleet"], "there are no targets"),

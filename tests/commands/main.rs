@@ -4,6 +4,8 @@
 
 #[path = "../support/checkup.rs"]
 mod checkup;
+#[path = "../support/exporter.rs"]
+mod exporter;
 #[path = "../support/fleet.rs"]
 mod fleets;
 #[path = "../support/pooler.rs"]
@@ -28,7 +30,9 @@ mod error_causes;
 mod failures;
 mod first_contact;
 mod fleet;
+mod fleet_closed;
 mod fleet_logins;
+mod fleet_servers;
 mod guessed_rules;
 mod guessed_tables;
 mod hand_over;

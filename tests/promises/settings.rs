@@ -8,7 +8,7 @@ use crate::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
-const NOT_IN_THE_EXAMPLE: [&str; 21] = [
+const NOT_IN_THE_EXAMPLE: [&str; 22] = [
     "limits.shop.longest_run = '1h'",
     "limits.shop.oldest_ready = '1h'",
     "limits.shop.on_demand = true",
@@ -28,6 +28,7 @@ const NOT_IN_THE_EXAMPLE: [&str; 21] = [
     "targets.shop.profiles = ['jobs']",
     "targets.shop.read_only = true",
     "targets.shop.sslmode = 'require'",
+    "targets.shop.exclude_databases = ['old_*']",
     "targets.shop.trust = ['owner']",
     "targets.shop.user = 'oncall'",
 ];

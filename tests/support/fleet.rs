@@ -73,3 +73,8 @@ pub async fn own_server(databases: &[&str]) -> Server {
     }
     server
 }
+
+/// The lines of a page of metrics that start with `start`.
+pub fn series<'a>(page: &'a str, start: &str) -> Vec<&'a str> {
+    page.lines().filter(|line| line.starts_with(start)).collect()
+}

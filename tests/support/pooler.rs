@@ -53,7 +53,7 @@ impl Pooler {
         let text = format!(
             "[databases]\n{databases}\n\
              [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
-             pool_mode = {mode}\nmax_client_conn = 200\n{lines}logfile = {}\npidfile = {}\n",
+             pool_mode = {mode}\nmax_client_conn = 200\nlogfile = {}\npidfile = {}\n{lines}",
             at("log"),
             at("pid"),
         );

@@ -13,8 +13,9 @@ pub(super) use state::State;
 #[derive(Clone, Debug, Default, Args)]
 pub struct FleetArgs {
     /// Watch all targets of the configuration file, or those whose names match, as in
-    /// --fleet='prod-*,billing'. With --each-database, the pattern chooses databases.
-    #[arg(long, value_name = "PATTERN")]
+    /// --fleet='prod-*,billing'. With --each-database, the pattern chooses databases. A part that starts
+    /// with ! excludes, as in --fleet='!old_*'.
+    #[arg(long, value_name = "PATTERN", overrides_with = "fleet")]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "*")]
     pub fleet: Option<String>,
     /// Watch every database of one server. New databases appear by themselves.

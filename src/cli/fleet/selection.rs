@@ -11,10 +11,11 @@ use super::FleetArgs;
 use crate::cli::options::settings;
 use crate::cli::{Connect, Failure, Options, print_warnings};
 use crate::config::{Settings, Target};
+use crate::diagnosis::fleet_pattern::GivenPattern;
 use crate::model::{FleetEvent, FleetSink, Member, MemberKind, Outage, OutageKind};
 use crate::postgres::Conninfo;
 use crate::queue::profile::Profile;
-use crate::sampler::{Crowdings, FleetSetup, Origin};
+use crate::sampler::{Crowdings, FleetSetup, Origin, Patterns};
 use crate::text::{clean, did_you_mean};
 
 /// Who looks decides whether guessed tables count as queues, as it does for one database.
@@ -30,6 +31,8 @@ pub(in crate::cli) enum Purpose {
 pub(in crate::cli) struct Selection {
     /// The pattern or the server. Empty: all targets.
     pub title: String,
+    /// `None` in the demo, which takes no pattern.
+    pub(super) pattern: Option<GivenPattern>,
     pub setup: FleetSetup,
     /// One for each origin of `setup`.
     pub(super) chosen: Vec<Chosen>,
@@ -48,7 +51,7 @@ pub(super) struct Chosen {
 /// A target, and the databases that are wanted if it stands for a whole server.
 struct Wanted {
     target: Option<Target>,
-    databases: Option<Vec<WildMatch>>,
+    databases: Option<Patterns>,
     prefix: String,
 }
 
@@ -66,13 +69,17 @@ impl Selection {
         }
         let mut selection = Self::empty(options.settings(), purpose);
         selection.title = if pattern == "*" { String::new() } else { clean(pattern) };
+        selection.pattern = Some(GivenPattern { text: clean(pattern), names_targets: !args.each_database });
         if args.each_database {
             let target = options.target.clone();
             let profiles = options.profiles()?.into();
             let conninfo = options.conninfo()?;
             let name = target.as_ref().map_or_else(|| conninfo.server(), |target| target.name.clone());
             selection.title = format!("{name} {}", selection.title).trim_end().to_owned();
-            let databases = Some(parts(pattern).map(WildMatch::new).collect());
+            let databases = Some(Patterns {
+                wanted: wanted_parts(pattern).into_iter().map(WildMatch::new).collect(),
+                excluded: excluded_parts(pattern).map(WildMatch::new).collect(),
+            });
             selection.add(Wanted { target, databases, prefix: String::new() }, conninfo, profiles);
             return Ok(selection);
         }
@@ -104,7 +111,7 @@ impl Selection {
             Target { name: "demo".to_owned(), label: Some("DEMO".to_owned()), ..Target::default() };
         let mut selection =
             Self { title: target.name.clone(), ..Self::empty(settings, Purpose::Monitoring) };
-        let databases = Some(vec![WildMatch::new("*")]);
+        let databases = Some(Patterns { wanted: vec![WildMatch::new("*")], excluded: Vec::new() });
         let wanted = Wanted { target: Some(target), databases, prefix: String::new() };
         let profiles = [Profile::find("jobs")?, Profile::find("outbox")?];
         selection.add(wanted, conninfo, profiles.map(|it| Profile { optional: true, ..it }).into());
@@ -122,7 +129,15 @@ impl Selection {
             crowdings: Crowdings::default(),
         };
         let fallback_s = settings.worker.fallback.as_secs_f64();
-        Self { title: String::new(), setup, chosen: Vec::new(), broken: Vec::new(), fallback_s, purpose }
+        Self {
+            title: String::new(),
+            pattern: None,
+            setup,
+            chosen: Vec::new(),
+            broken: Vec::new(),
+            fallback_s,
+            purpose,
+        }
     }
 
     fn add(&mut self, wanted: Wanted, conninfo: Conninfo, profiles: Arc<[Profile]>) {
@@ -138,7 +153,10 @@ impl Selection {
             bar: target.as_ref().and_then(|target| target.bar.clone()),
         };
         let (sender, conninfo) = watch::channel(conninfo);
-        let patterns = databases.unwrap_or_default();
+        let mut patterns = databases.unwrap_or_default();
+        if let Some(target) = &target {
+            patterns.excluded.extend(target.exclude_databases.iter().map(|it| WildMatch::new(it)));
+        }
         self.setup.origins.push(Origin { member, conninfo, profiles, prefix, patterns });
         self.chosen.push(Chosen { target, conninfo: sender });
     }
@@ -157,6 +175,16 @@ impl Selection {
 
 fn parts(pattern: &str) -> impl Iterator<Item = &str> {
     pattern.split(',').map(str::trim).filter(|part| !part.is_empty())
+}
+
+/// A pattern that only excludes wants everything else.
+fn wanted_parts(pattern: &str) -> Vec<&str> {
+    let wanted: Vec<&str> = parts(pattern).filter(|part| !part.starts_with('!')).collect();
+    if wanted.is_empty() { vec!["*"] } else { wanted }
+}
+
+fn excluded_parts(pattern: &str) -> impl Iterator<Item = &str> {
+    parts(pattern).filter_map(|part| part.strip_prefix('!'))
 }
 
 /// Without `--each-database`, the configuration file alone says where to connect.
@@ -194,7 +222,8 @@ fn matching_targets(found: &settings::LoadedSettings, pattern: &str) -> Result<V
             WildMatch::new(name).matches(&target.name) && (target.each_database || databases.is_none());
         fits.then(|| WildMatch::new(databases.unwrap_or("*")))
     };
-    if let Some(part) = parts(pattern).find(|part| targets.iter().all(|it| asked(part, it).is_none())) {
+    let mut all_parts = wanted_parts(pattern).into_iter().chain(excluded_parts(pattern));
+    if let Some(part) = all_parts.find(|part| targets.iter().all(|it| asked(part, it).is_none())) {
         let near = did_you_mean(part, targets.iter().map(|target| target.name.as_str()));
         let how = "use * for any text, and TARGET/DATABASE for databases of a target with each_database";
         let advice = if near.is_empty() { format!("; {how}") } else { near };
@@ -203,16 +232,27 @@ fn matching_targets(found: &settings::LoadedSettings, pattern: &str) -> Result<V
             clean(part)
         )));
     }
-    let wanted = |target: &Target| {
-        let databases: Vec<WildMatch> = parts(pattern).filter_map(|part| asked(part, target)).collect();
-        (!databases.is_empty()).then(|| Wanted {
+    let mut matching = Vec::new();
+    for target in targets {
+        let databases = Patterns {
+            wanted: wanted_parts(pattern).into_iter().filter_map(|part| asked(part, target)).collect(),
+            excluded: excluded_parts(pattern).filter_map(|part| asked(part, target)).collect(),
+        };
+        if databases.wanted.is_empty() || databases.excluded.contains(&WildMatch::new("*")) {
+            continue;
+        }
+        matching.push(Wanted {
             target: Some(target.clone()),
-
             databases: target.each_database.then_some(databases),
             prefix: format!("{}/", target.name),
-        })
-    };
-    Ok(targets.iter().filter_map(wanted).collect())
+        });
+    }
+    if matching.is_empty() {
+        return Err(Failure::usage(
+            "--fleet: the pattern excludes every target; remove a part that starts with !",
+        ));
+    }
+    Ok(matching)
 }
 
 fn broken(target: Target, failure: &Failure) -> (Member, Outage) {

@@ -46,11 +46,17 @@ impl FleetSink for State {
             print_err(format_args!("pgwake: {name}: {change}"));
         }
     }
+
+    fn has_queues(&self, name: &str) -> bool {
+        self.fleet.lock().database(name).is_some_and(|database| database.has_queues)
+    }
 }
 
 impl State {
     pub(in crate::cli) fn new(selection: &Selection) -> Self {
-        let fleet = Fleet::new(selection.title.clone(), selection.setup.thresholds, selection.fallback_s);
+        let mut fleet =
+            Fleet::new(selection.title.clone(), selection.setup.thresholds, selection.fallback_s);
+        fleet.pattern.clone_from(&selection.pattern);
         let state = Self {
             fleet: Mutex::new(fleet),
             start: Instant::now(),

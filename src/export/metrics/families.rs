@@ -97,7 +97,7 @@ const STATE: &[&str] = &["queue", "state"];
 #[rustfmt::skip]
 pub static FAMILIES: &[Family] = &[
     metric("pgwake_build_info", &["version", "commit"], "Always 1. The labels are this exporter's version and, if known, the commit it was built from."),
-    metric("pgwake_up", NONE, "1 while the database answers and the numbers are fresh, otherwise 0. At 0, only metrics about the exporter itself are exported."),
+    metric("pgwake_up", NONE, "1 while the database answers and the numbers are fresh, otherwise 0. At 0, only metrics about the exporter itself are exported, and in a fleet the alerts that were firing."),
     metric("pgwake_last_sample_timestamp_seconds", NONE, "When the newest sample was taken, by the server's clock."),
     metric("pgwake_samples_total", NONE, "Samples taken since this exporter started."),
     metric("pgwake_connection_losses_total", NONE, "How often the connection to the database was lost since this exporter started."),
@@ -107,6 +107,7 @@ pub static FAMILIES: &[Family] = &[
         .of_server(),
     metric("pgwake_queue_denied", QUEUE, "1 for a queue that exists, but that this role may not read."),
     metric("pgwake_queues_unlisted", NONE, "Queues that aren't read, because the list is cut at 1,000 queues of each kind."),
+    metric("pgwake_databases_closed", NONE, "Databases in a fleet's list that this role may not connect to, or that allow no connections."),
     metric("pgwake_pass_duration_seconds", NONE, "How long the server worked on the newest sample.").with_value(|s| Some(s.cost.pass_ms / 1e3)),
     metric("pgwake_pass_interval_seconds", NONE, "Pause between two samples. It gets longer when samples cost too much.").with_value(|s| Some(s.cost.effective_ms as f64 / 1e3)),
     metric("pgwake_connections", NONE, "Client connections of the server.").with_value(|s| s.connections.current().map(|(used, _)| *used as f64))

@@ -11,9 +11,9 @@ use crate::model::{Backlog, COMMIT, ListenState, Quality, Reading, Sample, ScanR
 /// The member of a fleet that metrics come from.
 pub(super) struct Source {
     pub target: String,
-    pub server: String,
-    /// Whether the metrics of the server are taken from it.
-    pub is_first_of_server: bool,
+    pub address: String,
+    /// The name of its server, if the metrics of the server are taken from it.
+    pub server: Option<String>,
 }
 
 /// The lines of each family, in the text format of Prometheus.
@@ -36,7 +36,7 @@ impl Page {
     }
 
     /// Adds a metric if its value is known. `labels` are the label values, in the order of `Family::labels`.
-    fn put(&mut self, name: &str, labels: &[&str], value: impl Into<Option<f64>>) {
+    pub(super) fn put(&mut self, name: &str, labels: &[&str], value: impl Into<Option<f64>>) {
         let is_of_server = family(name).is_some_and(|family| family.is_of_server);
         self.put_of(is_of_server, name, labels, value.into());
     }
@@ -51,9 +51,9 @@ impl Page {
         let place = match &self.source {
             None => Vec::new(),
             Some(_) if !family.is_in_fleet => return,
-            Some(source) if is_of_server && !source.is_first_of_server => return,
-            Some(source) if is_of_server => vec![("server", source.server.as_str())],
-            Some(source) => vec![("target", source.target.as_str()), ("server", source.server.as_str())],
+            Some(Source { server: None, .. }) if is_of_server => return,
+            Some(Source { server: Some(server), .. }) if is_of_server => vec![("server", server.as_str())],
+            Some(source) => vec![("target", source.target.as_str()), ("server", source.address.as_str())],
         };
         let escaped = |v: &str| v.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
         let pairs = || family.labels.iter().copied().zip(labels.iter().copied());
@@ -219,6 +219,20 @@ fn add_derived(page: &mut Page, watch: &Watch, s: &Sample) {
     }
     if let Some(at) = watch.queue(&s.queue).and_then(|queue| queue.reconnects.last_at()) {
         page.put("pgwake_last_reconnect_timestamp_seconds", &queue, at.timestamp_millis() as f64 / 1e3);
+    }
+}
+
+/// Adds the alerts that were firing when a database could last be read. Nothing has shown that they ended.
+pub(super) fn add_unresolved_alerts(page: &mut Page, watch: &Watch) {
+    for (at, sample) in watch.newest().enumerate() {
+        for (alert, state) in watch.alerts(&sample.queue) {
+            if !state.phase.is_firing() || is_server_wide(alert) && at > 0 {
+                continue;
+            }
+            let queue = if is_server_wide(alert) { "" } else { sample.queue.as_str() };
+            let labels = [queue, alert.name, alert.level.word()];
+            page.put_of(is_of_all_databases(alert), "pgwake_alert_firing", &labels, Some(1.0));
+        }
     }
 }
 

@@ -13,7 +13,7 @@ from pg_class where oid >= 16384 and relpersistence <> 't'";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CatalogStamp {
-    server_started: DateTime<Utc>,
+    pub server_started: DateTime<Utc>,
     database: i64,
     is_standby: bool,
     tables: i64,

@@ -22,7 +22,7 @@ with clients as materialized (select usename, datname from pg_stat_activity wher
   select 'pool', usename, datname, count(*), 0 from clients group by usename, datname
 )
 select kind, {role} as role, {database} as database, used, most::int8,
-       concat(inet_server_addr(), ':', current_setting('port')) as server
+       (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8::text as server
 from counts limit 50000";
 
 /// A role and a database. A pooler keeps connections for each such pair.

@@ -9,7 +9,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::crowding::Crowding;
 use super::logins::Logins;
 use super::reserve::Reserve;
-use crate::sampler::ask_server::SharedFigures;
+use crate::sampler::ask_server::FiguresByServer;
 
 /// Bounds of the time that a database which answered quickly last time gets for a login.
 const QUICK_LOGIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(4));
@@ -43,7 +43,7 @@ pub(super) struct Gate {
     usual_login: Mutex<Duration>,
     /// Whether each member may keep its session between two looks.
     pub has_room: bool,
-    pub figures: SharedFigures,
+    pub figures: FiguresByServer,
     pub logins: Logins,
     pub crowding: Arc<Crowding>,
     /// `None` if the members are too few to take more connections than `sessions`.
@@ -70,7 +70,7 @@ impl Gate {
             silent: share(4),
             usual_login: Mutex::default(),
             has_room,
-            figures: SharedFigures::default(),
+            figures: FiguresByServer::default(),
             logins: Logins::default(),
             crowding,
             reserve: (!has_room).then(|| Reserve::new(sessions, interval)),

@@ -3,57 +3,99 @@
 use std::collections::HashMap;
 
 use futures_util::StreamExt;
-use futures_util::future::{AbortHandle, abortable};
+use futures_util::future::{AbortHandle, AbortRegistration, Abortable};
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
-use wildmatch::WildMatch;
 
+use super::databases::{Databases, List};
 use super::gate::Gate;
-use super::rounds::{Reader, Rounds};
+use super::rounds::Rounds;
 use super::setup::{Origin, Shared};
 use super::visitor;
-use crate::model::{FleetEvent, Member, MemberKind, Unlisted};
-use crate::postgres::{Conninfo, Fields, Session, Source};
-use crate::queue::QueueError;
+use crate::model::{FleetEvent, FleetSink, Member, MemberKind, Unlisted};
+use crate::postgres::{Conninfo, Source};
 use crate::text::clean;
 
 const MAX_DATABASES: usize = 5_000;
 
-/// A connection limit of -2 marks a database that's half dropped. Hosted servers let nobody into their own
-/// databases.
-const DATABASES: &str = "\
-select datname::text, has_database_privilege(oid, 'connect') from pg_database
-where datallowconn and not datistemplate and datconnlimit <> -2
-  and datname not in ('rdsadmin', 'cloudsqladmin', 'alloydbadmin', 'azure_maintenance', 'azure_sys', '_dodb')
-order by 1 limit 50000";
-
-struct List<'a> {
-    patterns: &'a [WildMatch],
+/// The members that a list has made, by the names of their databases.
+struct Members<'a> {
+    origin: &'a Origin,
+    sink: &'a dyn FleetSink,
+    all: HashMap<String, Followed>,
 }
 
-impl Reader for List<'_> {
-    type Found = (Vec<String>, Unlisted);
+struct Followed {
+    member: Member,
+    /// `None` while the database is closed, so that the server logs no refused logins.
+    visitor: Option<AbortHandle>,
+}
 
-    fn effort(&self) -> u32 {
-        1
+impl Followed {
+    fn stop(&mut self) {
+        if let Some(visitor) = self.visitor.take() {
+            visitor.abort();
+        }
+    }
+}
+
+impl Members<'_> {
+    /// A database with queues stays until it's dropped.
+    fn remove_gone(&mut self, databases: &Databases) {
+        self.all.retain(|database, followed| {
+            let stays = databases.get(database).is_some_and(|access| {
+                !access.is_closed() && !access.is_template || self.sink.has_queues(&followed.member.name)
+            });
+            if !stays {
+                followed.stop();
+                self.sink.emit(&followed.member.name, FleetEvent::Left);
+            }
+            stays
+        });
     }
 
-    async fn read(&mut self, session: &Session) -> Result<Self::Found, QueueError> {
-        let (mut names, mut unlisted) = (Vec::new(), Unlisted::default());
-        for row in session.query(DATABASES, &[]).await? {
-            let name: String = row.field(0)?;
-            if !self.patterns.iter().any(|pattern| pattern.matches(&name)) {
+    fn add_new(&mut self, databases: &Databases) -> Unlisted {
+        let mut unlisted = Unlisted::default();
+        for (database, access) in databases {
+            if self.all.contains_key(database) {
+                unlisted.closed += usize::from(access.is_closed());
                 continue;
             }
-            if !row.field::<bool>(1)? {
+            if access.is_template {
+                continue;
+            }
+            if access.is_closed() {
                 unlisted.closed += 1;
-            } else if names.len() < MAX_DATABASES {
-                names.push(name);
-            } else {
+            } else if self.all.len() >= MAX_DATABASES {
                 unlisted.is_cut = true;
+            } else {
+                let member = member_of(self.origin, database, |name| {
+                    self.all.values().any(|it| it.member.name == name)
+                });
+                self.sink.emit(&member.name, FleetEvent::Joined(member.clone()));
+                self.all.insert(database.clone(), Followed { member, visitor: None });
             }
         }
-        Ok((names, unlisted))
+        unlisted
+    }
+
+    /// Takes a new list, and calls `visit` for each member that's new or open again.
+    fn update(&mut self, databases: &Databases, visit: impl Fn(Member, AbortRegistration)) {
+        self.remove_gone(databases);
+        let unlisted = self.add_new(databases);
+        for (database, access) in databases {
+            let Some(followed) = self.all.get_mut(database) else { continue };
+            if access.is_closed() {
+                followed.stop();
+                self.sink.emit(&followed.member.name, FleetEvent::Failed(access.outage(database)));
+            } else if followed.visitor.is_none() {
+                let (handle, registration) = AbortHandle::new_pair();
+                followed.visitor = Some(handle);
+                visit(followed.member.clone(), registration);
+            }
+        }
+        // Last, so that the fleet never seems complete without the new members.
+        self.sink.emit(&self.origin.member.name, FleetEvent::Listed(unlisted));
     }
 }
 
@@ -65,37 +107,19 @@ fn for_listing(conninfo: &Conninfo) -> Conninfo {
 }
 
 pub(super) async fn follow_list(shared: &Shared<'_>, gate: &Gate, origin: &Origin) {
-    let (lists, mut newest) = watch::channel((Vec::new(), None));
+    let (lists, mut newest) = watch::channel(Databases::new());
     let visit_all = async {
         let mut visitors = FuturesUnordered::new();
-        let mut members: HashMap<String, (String, AbortHandle)> = HashMap::new();
+        let mut members = Members { origin, sink: shared.sink, all: HashMap::new() };
         loop {
             tokio::select! {
                 Ok(()) = newest.changed() => {}
                 Some(_) = visitors.next() => continue,
             }
-            let (names, unlisted): (Vec<String>, Option<Unlisted>) = newest.borrow_and_update().clone();
-            for (_, (name, visitor)) in
-                members.extract_if(|database, _| names.binary_search(database).is_err())
-            {
-                visitor.abort();
-                shared.sink.emit(&name, FleetEvent::Left);
-            }
-            for database in names {
-                if members.contains_key(&database) {
-                    continue;
-                }
-                let member = member_of(origin, &database, |name| members.values().any(|it| it.0 == name));
-                shared.sink.emit(&member.name, FleetEvent::Joined(member.clone()));
-                let name = member.name.clone();
-                let (visitor, handle) = abortable(Box::pin(visitor::follow(shared, gate, origin, member)));
-                visitors.push(visitor);
-                members.insert(database, (name, handle));
-            }
-            // Last, so that the fleet never seems complete without the new members.
-            unlisted
-                .into_iter()
-                .for_each(|it| shared.sink.emit(&origin.member.name, FleetEvent::Listed(it)));
+            members.update(&newest.borrow_and_update(), |member, registration| {
+                let visitor = Box::pin(visitor::follow(shared, gate, origin, member));
+                visitors.push(Abortable::new(visitor, registration));
+            });
         }
     };
     let list_again = async {
@@ -107,9 +131,8 @@ pub(super) async fn follow_list(shared: &Shared<'_>, gate: &Gate, origin: &Origi
                 rounds.start_afresh().await;
             }
             match rounds.look(&conninfo, &mut List { patterns: &origin.patterns }).await {
-                Ok((mut names, unlisted)) => {
-                    names.sort();
-                    lists.send_replace((names, Some(unlisted)));
+                Ok(databases) => {
+                    lists.send_replace(databases);
                     rounds.pause(None).await;
                 }
                 Err(error) => {

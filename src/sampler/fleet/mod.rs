@@ -2,6 +2,7 @@
 
 mod connections;
 mod crowding;
+mod databases;
 mod gate;
 mod lister;
 mod logins;
@@ -21,7 +22,7 @@ use crate::model::{FleetSink, MemberKind};
 pub(crate) use crowding::Crowdings;
 use gate::Gate;
 use setup::Shared;
-pub(crate) use setup::{FleetSetup, Origin};
+pub(crate) use setup::{FleetSetup, Origin, Patterns};
 
 /// Reports on all members until it's dropped. `sink` must know of the origins already.
 pub(crate) async fn watch_fleet(setup: &FleetSetup, sink: &dyn FleetSink) -> Infallible {

@@ -105,6 +105,17 @@ impl State {
         }
     }
 
+    /// A server that's new to pgwake takes over all pools of the one that it replaces.
+    fn follow_restart(&mut self, old: &str, new: &str) {
+        if self.counts.contains_key(new) {
+            return;
+        }
+        self.counts.remove(old);
+        for place in self.visited.values_mut().flatten().filter(|place| place.server == old) {
+            new.clone_into(&mut place.server);
+        }
+    }
+
     /// A pooler may log in as another role than its client did.
     fn role_on_server(&self, role: &str) -> Option<&String> {
         let same_role = self.visited.iter().filter(|(pool, _)| pool.role == role);
@@ -159,7 +170,11 @@ impl Admission<'_> {
             return;
         };
         let place = Place { server: found.server.clone(), pool: found.own.clone() };
-        state.visited.insert(self.pool.clone(), Some(place));
+        if let Some(Some(before)) = state.visited.insert(self.pool.clone(), Some(place))
+            && before.server != found.server
+        {
+            state.follow_restart(&before.server, &found.server);
+        }
         if state.counts.get(&found.server).is_none_or(|newest| newest.at <= at) {
             state.counts.insert(found.server.clone(), Count { found, at });
             state.abandoned = 0;

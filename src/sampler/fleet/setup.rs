@@ -24,7 +24,20 @@ pub(crate) struct Origin {
     /// For a list: what its members' names begin with.
     pub prefix: String,
     /// For a list: the databases that are wanted.
-    pub patterns: Vec<WildMatch>,
+    pub patterns: Patterns,
+}
+
+/// Chooses databases by their names.
+#[derive(Clone, Default)]
+pub(crate) struct Patterns {
+    pub wanted: Vec<WildMatch>,
+    pub excluded: Vec<WildMatch>,
+}
+
+impl Patterns {
+    pub(super) fn matches(&self, name: &str) -> bool {
+        self.wanted.iter().any(|it| it.matches(name)) && !self.excluded.iter().any(|it| it.matches(name))
+    }
 }
 
 #[derive(Clone)]

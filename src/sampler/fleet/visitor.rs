@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use chrono::{DateTime, Utc};
 use tokio::join;
 
 use super::gate::Gate;
@@ -77,6 +78,9 @@ pub(super) async fn follow(shared: &Shared<'_>, gate: &Gate, origin: &Origin, me
             }
         };
         let looks_again = matches!(&event, FleetEvent::Read(visit) if visit.looks_again);
+        if let (FleetEvent::Read(_), Some(started)) = (&event, visitor.server_started()) {
+            shared.sink.emit(&member.name, FleetEvent::ServerStarted(started));
+        }
         shared.sink.emit(&member.name, event);
         rounds.pause(looks_again.then_some(SECOND_LOOK)).await;
     }
@@ -117,11 +121,12 @@ impl Reader for Visitor<'_> {
         let Some(known) = &self.known else { return Ok(None) };
         self.passes.number += 1;
         let site = Site { session, known, setup: &self.setup };
+        let figures = self.gate.figures.of_server(self.server_started());
         let extent = Extent {
             checks_history: false,
             first_leases: Some(FIRST_LEASES),
             is_unseen: true,
-            shared: Some(&self.gate.figures),
+            shared: Some(&figures),
         };
         let mut samples = Vec::new();
         for batch in known.queues.chunks(BATCH) {
@@ -166,6 +171,11 @@ impl<'a> Visitor<'a> {
             passes: Passes::default(),
             had_waiting: false,
         }
+    }
+
+    fn server_started(&self) -> Option<DateTime<Utc>> {
+        let (stamp, _) = self.searched?;
+        Some(stamp?.server_started)
     }
 
     fn is_search_due(&self) -> bool {
