@@ -530,6 +530,19 @@ async fn commands_on_jobs_are_in_one_group_and_keep_their_old_names() {
 }
 
 #[test]
+fn the_help_begins_with_examples_and_lists_each_command_once() {
+    let help = run(&["--help"], &[], "").out;
+    let top: Vec<&str> = help.lines().take(20).collect();
+    assert!(top.iter().any(|line| line.starts_with("  pgwake postgres://")), "{help}");
+    assert!(top.iter().any(|line| line.starts_with("  status ")), "{help}");
+    assert_eq!(help.matches("\nOptions:").count(), 1, "{help}");
+    for command in <pgwake::cli::Cli as clap::CommandFactory>::command().get_subcommands() {
+        let lines = help.matches(&format!("\n  {} ", command.get_name())).count();
+        assert_eq!(lines, usize::from(!command.is_hide_set()), "{}", command.get_name());
+    }
+}
+
+#[test]
 fn h_without_a_host_prints_the_help() {
     for (args, part) in
         [(&["-h"][..], "Connection options:"), (&["status", "-h"], "Print the state of each queue")]

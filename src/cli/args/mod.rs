@@ -1,5 +1,6 @@
 //! Command-line arguments. As in psql, `-h` is the host, so help is `--help` or `-?`.
 
+mod help;
 mod read;
 
 use std::path::PathBuf;
@@ -30,14 +31,14 @@ pub struct Cli {
     /// Connection string, database name, or @NAME of a target in the configuration file.
     #[arg(value_name = "CONNINFO|@NAME")]
     pub conninfo: Option<String>,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "Dashboard options")]
     pub dashboard: dashboard::DashboardArgs,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = None)]
     pub connect: Connect,
     #[command(flatten)]
     pub fleet: fleet::FleetArgs,
     /// Print help.
-    #[arg(long, short = '?', action = ArgAction::Help, global = true, help_heading = "Options")]
+    #[arg(long, short = '?', action = ArgAction::Help, global = true, help_heading = None)]
     help: Option<bool>,
 }
 

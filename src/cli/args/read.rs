@@ -45,7 +45,16 @@ impl Cli {
             args.push("--help".into());
         }
         let mut command = Self::command();
-        let matches = command.try_get_matches_from_mut(args).map_err(without_values)?;
+        let matches = match command.try_get_matches_from_mut(&args) {
+            Ok(matches) => matches,
+            Err(error) if error.kind() == ErrorKind::DisplayHelp => {
+                return Err(super::help::grouped(&Self::command())
+                    .try_get_matches_from(args)
+                    .err()
+                    .unwrap_or(error));
+            }
+            Err(error) => return Err(without_values(error)),
+        };
         if has_misplaced_secret(&matches) {
             return Err(clap::Error::raw(ErrorKind::ValueValidation, MISPLACED));
         }
