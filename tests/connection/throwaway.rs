@@ -7,11 +7,12 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use crate::support::figures::report_time;
+use crate::support::processes::lives;
 use crate::support::{
     DEADLINE, backend_pid, connect, copied, database, on_tcp, reaper_pid, tcp_conninfo, wait_until,
 };
 use pgwake::demo::{Halt, Options, Server};
-use rustix::process::{Pid, test_kill_process};
+use rustix::process::Pid;
 
 fn start() -> Server {
     Server::start(Options::default()).expect("a throwaway server")
@@ -20,13 +21,6 @@ fn start() -> Server {
 /// A server for tests that don't depend on how its cluster was created.
 fn start_copy() -> Server {
     Server::start(copied()).expect("a throwaway server")
-}
-
-fn lives(pid: u32) -> bool {
-    // A zombie still has a pid, but doesn't count as alive.
-    let zombie = fs::read_to_string(format!("/proc/{pid}/stat"))
-        .is_ok_and(|stat| stat.rsplit(')').next().unwrap_or_default().trim_start().starts_with('Z'));
-    !zombie && test_kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap()).is_ok()
 }
 
 async fn ask(client: &tokio_postgres::Client, sql: &str) -> String {

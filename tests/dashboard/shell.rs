@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::program::{Screen, run};
 use crate::support::figures::report_time;
+use crate::support::processes::children_of;
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, wait_until};
 
@@ -45,9 +46,7 @@ impl Job {
 
     /// The pid of pgwake, which is a child of the shell.
     fn pid(&self) -> String {
-        let shell = self.screen.pid();
-        let children = fs::read_to_string(format!("/proc/{shell}/task/{shell}/children")).unwrap();
-        children.split_whitespace().next().unwrap().to_owned()
+        children_of(self.screen.pid()).remove(0)
     }
 
     fn signal(&self, name: &str) {

@@ -7,6 +7,7 @@ use std::process::Command;
 
 use crate::program::{Screen, run};
 use crate::support::figures::report_time;
+use crate::support::processes::lives;
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, wait_until};
 
@@ -72,11 +73,7 @@ const STUBBORN: &str = "trap '' TERM; sh -c 'trap \"\" TERM; sleep 600' & echo $
 const PLAIN: &str = "sleep 600 & echo $$ >> $D/pids; echo $! >> $D/pids; wait";
 
 fn alive(pids: &[String]) -> Vec<&String> {
-    let lives = |pid: &&String| {
-        let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-        stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with('Z'))
-    };
-    pids.iter().filter(lives).collect()
+    pids.iter().filter(|pid| lives(pid)).collect()
 }
 
 fn start_work(screen: &mut Screen) {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::dashboard::Dashboard;
 use crate::light::{self, Running};
+use crate::support::processes::state_of;
 use crate::support::{DEADLINE, connect, wait_until};
 use pgwake::demo::DemoOptions;
 use pgwake::model::{Event, Fault, Sink};
@@ -88,11 +89,7 @@ async fn a_frozen_listener_is_detected_by_its_heartbeat_and_replaced() {
         said.chars().skip_while(|c| !c.is_ascii_digit()).take_while(char::is_ascii_digit).collect();
     assert_eq!(said, format!("the listen session of pid {pid} is frozen for 15 s; its socket stays open"));
     // The signal takes a moment to arrive.
-    wait_until("it is stopped", DEADLINE, async || {
-        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
-        stat.rsplit(')').next()?.trim_start().starts_with('T').then_some(())
-    })
-    .await;
+    wait_until("it is stopped", DEADLINE, async || (state_of(&pid)? == 'T').then_some(())).await;
     demo.until(
         "its worker has come back",
         "select count(*) from pgwake.workers where ledger = 'jobs' and reconnects = 1",

@@ -1,17 +1,16 @@
 //! The demo: jobs flow, faults do what they say, and it cleans up after itself.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::dashboard::Dashboard;
 use crate::light::{self, Running};
+use crate::support::processes::lives;
 use crate::support::{DEADLINE, connect, copied, reaper_pid, wait_until};
 use pgwake::demo::{Demo, DemoOptions, Options, Server};
 use pgwake::model::{Event, Fault, Listen, Sink};
 use pgwake::postgres::{ListenConfig, Listener};
-use rustix::process::{Pid, test_kill_process};
 use tokio_postgres::Client;
 
 fn options() -> DemoOptions {
@@ -222,13 +221,6 @@ async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
     screen.ticks_all(Fault::Burst).await;
     demo.inject(Fault::PauseProducers).await.unwrap();
     assert_eq!(screen.until(Fault::PauseProducers, 1).await.len(), 1, "only its end is left to see");
-}
-
-fn lives(pid: u32) -> bool {
-    // A zombie still has a pid, but doesn't count as alive.
-    let zombie = fs::read_to_string(format!("/proc/{pid}/stat"))
-        .is_ok_and(|stat| stat.rsplit(')').next().unwrap_or_default().trim_start().starts_with('Z'));
-    !zombie && test_kill_process(Pid::from_raw(i32::try_from(pid).unwrap()).unwrap()).is_ok()
 }
 
 #[tokio::test]

@@ -10,6 +10,7 @@ pub mod figures;
 pub mod library;
 pub mod listening;
 pub mod notifications;
+pub mod processes;
 pub mod proxy;
 pub mod queue;
 pub mod standby;

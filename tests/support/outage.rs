@@ -19,6 +19,7 @@ use super::program::{self, Screen};
 use super::support::figures::{assert_no_busy_loop, report, report_time};
 use super::support::queue::{number, run};
 use super::support::{DEADLINE, Db, database_on, on_tcp, wait_until};
+use crate::support::processes::busy;
 
 /// The figure for the time until the dashboard reports a fault that causes an error.
 pub const AT_ONCE: &str = "error reported";
@@ -64,14 +65,6 @@ async fn patiently(conninfo: &str) -> Client {
 /// The connection string for the superuser on the server's Unix socket.
 pub async fn plainly(_: &Server, db: &Db) -> String {
     db.conninfo().to_owned()
-}
-
-/// The CPU time that a process has used so far.
-fn busy(pid: u32) -> Duration {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("a living process");
-    let fields: Vec<&str> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
-    let ticks: u64 = fields[11].parse::<u64>().unwrap() + fields[12].parse::<u64>().unwrap();
-    Duration::from_millis(ticks * 10)
 }
 
 /// The top three lines of the screen, down to the headline.

@@ -271,10 +271,7 @@ impl Effects {
 
 /// The CPU time that this thread has used so far. A test's runtime has one thread, so this includes the worker.
 pub fn busy() -> Duration {
-    let stat = std::fs::read_to_string("/proc/thread-self/stat").unwrap();
-    let fields: Vec<&str> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
-    let ticks: u64 = fields[11].parse::<u64>().unwrap() + fields[12].parse::<u64>().unwrap();
-    Duration::from_millis(ticks * 10)
+    rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime).try_into().unwrap()
 }
 
 /// A handler that finishes jobs with ids up to `quick` immediately. Later jobs wait for a permit from `gate`.

@@ -1,6 +1,7 @@
 //! Workers that run a command for each job, tested with real processes, signals and queues.
 
 use crate::support;
+use crate::support::processes::{children_of, state_of};
 use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -33,12 +34,6 @@ async fn error_of(exec: Exec) -> String {
     last_error(&bench).await
 }
 
-/// The state of a process from /proc, or `None` if it's gone. `Z` means zombie.
-fn state_of(pid: &str) -> Option<char> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    stat.rsplit_once(") ")?.1.chars().next()
-}
-
 /// Waits until a script has written `n` pids to `file`, and returns them.
 async fn pids(file: &Path, n: usize) -> Vec<String> {
     wait_until("pids", DEADLINE, async || {
@@ -59,13 +54,7 @@ async fn until_gone(pids: &[String]) {
 
 /// Counts the zombie children of this process.
 fn zombies_of_ours() -> usize {
-    let us = std::process::id().to_string();
-    let is_ours = |stat: &str| {
-        let mut rest = stat.rsplit_once(") ").map(|(_, r)| r.split(' ')).into_iter().flatten();
-        rest.next() == Some("Z") && rest.next() == Some(us.as_str())
-    };
-    let all = fs::read_dir("/proc").unwrap().flatten();
-    all.filter_map(|e| fs::read_to_string(e.path().join("stat")).ok()).filter(|s| is_ours(s)).count()
+    children_of(std::process::id()).iter().filter(|child| state_of(child) == Some('Z')).count()
 }
 
 #[tokio::test]

@@ -174,6 +174,7 @@ fn clock() -> u128 {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs a date that prints milliseconds")]
 async fn a_command_that_ignores_sigterm_is_killed_before_another_worker_gets_its_job() {
     for lease in sized(vec![SHORT_LEASE], vec![Duration::from_secs(1), Duration::from_secs(3)]) {
         let bench = Bench::new().await;

@@ -121,6 +121,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(target_os = "linux")]
     fn a_full_disk_ends_the_recording_with_a_warning() {
         let (events, received) = std::sync::mpsc::channel();
         let sink: Arc<dyn Sink> = Arc::new(move |event: Event| {

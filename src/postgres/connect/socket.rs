@@ -79,6 +79,7 @@ mod tests {
             (socket.tcp_keepalive_time().unwrap(), socket.tcp_keepalive_interval().unwrap());
         let minute = Duration::from_secs(60);
         assert!(idle + interval * socket.tcp_keepalive_retries().unwrap() <= minute);
+        #[cfg(target_os = "linux")]
         assert!(socket.tcp_user_timeout().unwrap().is_some_and(|limit| limit <= minute));
     }
 
@@ -88,6 +89,7 @@ mod tests {
         let socket = SockRef::from(&stream);
         assert_eq!(socket.tcp_keepalive_time().unwrap(), Duration::from_secs(7));
         assert_eq!(socket.tcp_keepalive_retries().unwrap(), 9);
+        #[cfg(target_os = "linux")]
         assert_eq!(socket.tcp_user_timeout().unwrap(), Some(Duration::from_millis(1500)));
         assert!(!SockRef::from(&connected("keepalives=0").await).keepalive().unwrap());
     }
