@@ -249,7 +249,10 @@ fn the_package_contains_the_sources_but_no_tests_or_screenshots() {
     for file in ["build.rs", "README.md", "CHANGELOG.md", "LICENSE-MIT", "LICENSE-APACHE", "Cargo.lock"] {
         assert!(files.contains(&file), "{file} is missing");
     }
-    for file in files {
+    let page = include_str!("../../packaging/README.md");
+    assert!(files.contains(&"packaging/README.md"));
+    assert!(!page.contains("]("), "a package's page can't follow a link into the source");
+    for file in files.into_iter().filter(|file| *file != "packaging/README.md") {
         let top = file.split('/').next().unwrap();
         assert!(
             !["screenshots", ".ci", "tests", "benches", "packaging", "target"].contains(&top),
