@@ -157,7 +157,7 @@ tests:
           - exp_labels: { severity: warning, queue: jobs }
             exp_annotations:
               summary: "jobs: 3 rows that no claim will ever take"
-              description: "They have half a lease, or one that never ends. `pgwake status` and the Backlog screen count them."
+              description: "They have half a lease, or one that never ends. `pgwake status` counts them."
               runbook: pgwake runbook leases-expired
   - name: a lost listener only matters while the database answers
     interval: 1m

@@ -111,5 +111,5 @@ groups:
           severity: warning
         annotations:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $value }} rows that no claim will ever take"
-          description: "They have half a lease, or one that never ends. `pgwake status` and the Backlog screen count them."
+          description: "They have half a lease, or one that never ends. `pgwake status` counts them."
           runbook: pgwake runbook leases-expired

@@ -100,7 +100,12 @@ fn moving(entry: &Entry, recording: &[u8]) -> String {
 
 #[test]
 fn the_pictures_are_up_to_date() {
-    let made = draw_pictures();
+    let mut pages = fs::read_to_string(folder("README.md")).unwrap();
+    for page in names(&folder("docs"), "md") {
+        pages += &fs::read_to_string(folder("docs").join(page)).unwrap();
+    }
+    let is_shown = |name: &str| pages.contains(&format!("screenshots/{name}"));
+    let made: Vec<_> = draw_pictures().into_iter().filter(|(name, _)| is_shown(name)).collect();
     let mut old: Vec<String> = Vec::new();
     for (name, svg) in &made {
         let path = folder("screenshots").join(name);
@@ -112,9 +117,8 @@ fn the_pictures_are_up_to_date() {
         }
     }
     let listed: BTreeSet<String> = made.into_iter().map(|(name, _)| name).collect();
-    let mut there = names(&folder("screenshots"), "svg");
-    there.extend(names(&folder("screenshots/themes"), "svg").into_iter().map(|n| format!("themes/{n}")));
-    old.extend(there.difference(&listed).map(|n| format!("{n} (not in the list)")));
+    let there = names(&folder("screenshots"), "svg");
+    old.extend(there.difference(&listed).map(|n| format!("{n} (no page shows it)")));
     assert!(
         old.is_empty(),
         "out of date in screenshots/: {}\nwrite them with: PGWAKE_WRITE_DOCS=1 cargo test --test offline",

@@ -65,7 +65,7 @@ pub fn libraries() -> String {
         out.push_str(&format!(
             "| [{}](#{}) | `{}` | {} | `{}` | {} | {channel} | {} | {} | {} | {} | {} |\n",
             title(p, l),
-            title(p, l).to_lowercase().replace(' ', "-").replace('.', ""),
+            l.library.to_lowercase().replace(' ', "-").replace('.', ""),
             p.name,
             l.version.as_ref().map_or_else(|| "a copy of its table".to_owned(), |v| format!("version {v}")),
             p.table,
@@ -80,6 +80,7 @@ pub fn libraries() -> String {
     out.push_str(
         "\n* **Tested with**: a version means that the library's own client and workers ran against pgwake (`tests/peers/run`). \
          The other tables were made from the library's documentation.\n\
+         * **A lease ends**: \"—\" means that the profile names neither a timeout nor heartbeats. The Leases screen shows each lease.\n\
          * **Late result**: after a release, the old worker may still finish the job while a new one runs it. The column says \
          what the library does with that result.\n\
          * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
@@ -93,58 +94,94 @@ pub fn libraries() -> String {
     );
     out.push_str(&evidence_table(&libraries));
     for (p, l) in &libraries {
-        out.push_str(&format!("\n## {}\n\n", title(p, l)));
-        for action in JobAction::ALL {
-            out.push_str(&describe_action(action.word(), l.action(action)));
+        if title(p, l) != l.library {
+            continue;
         }
-        for (state, case, name) in [
-            (JobState::Cancelled, ActionCase::RetryCancelled, "retry a cancelled job"),
-            (JobState::Blocked, ActionCase::GiveUpBlocked, "give up a blocked job"),
-        ] {
-            if !l.sources(state).is_empty() && l.case(case) != l.action(case.action()) {
-                out.push_str(&describe_action(name, l.case(case)));
+        let mut section = format!("\n## {}\n\n{}", l.library, describe_library(p, l));
+        let mut newer = describe_library(p, l);
+        for (old, release) in &libraries {
+            if release.library == l.library && old.name != p.name {
+                let text = describe_library(old, release);
+                section.push_str(&differences(&title(old, release), &text, &newer));
+                newer = text;
             }
         }
-        if let Some(version) = &l.source_version {
-            out.push_str(&format!("* The actions were compared with the source of version {version}.\n"));
-        }
-        if let Some(warning) = &l.late_result {
-            out.push_str(&format!("* {warning}\n"));
-        }
-        for (state, why) in &l.unknown {
-            let always = if l.sources(*state).is_empty() { "" } else { " always" };
-            out.push_str(&format!("* pgwake doesn't{always} show {} jobs: {why}.\n", state.word()));
-        }
-        for limit in &l.limits {
-            out.push_str(&format!("* {limit}\n"));
-        }
-        if !l.index.is_empty() {
-            let of_sources = l.states.values().flatten().filter_map(|source| source.index.as_ref());
-            let indexes: BTreeSet<&String> = l.index.values().chain(of_sources).collect();
-            out.push_str("\nIndexes for large tables:\n\n```sql\n");
-            for index in indexes {
-                let fill = |text: String, (name, sql): (&String, &String)| {
-                    text.replace(&format!("{{{name}}}"), sql)
-                };
-                let table = match p.table.as_str() {
-                    "*" => "TABLE".to_owned(),
-                    table if p.has_table_per_queue() => table.to_owned(),
-                    table => table.replace('*', "PREFIX"),
-                };
-                let index = l
-                    .sql
-                    .iter()
-                    .fold(index.clone(), fill)
-                    .replace("{table}", &table)
-                    .replace("{schema}.", "")
-                    .replace("{*}", "QUEUE")
-                    .replace('*', "QUEUE");
-                out.push_str(&format!("{index};\n"));
-            }
-            out.push_str("```\n");
-        }
+        out.push_str(&section);
     }
     out + GENERATED
+}
+
+/// The actions, limits and indexes of one profile.
+fn describe_library(p: &Profile, l: &Library) -> String {
+    let mut out = String::new();
+    for action in JobAction::ALL {
+        out.push_str(&describe_action(action.word(), l.action(action)));
+    }
+    for (state, case, name) in [
+        (JobState::Cancelled, ActionCase::RetryCancelled, "retry a cancelled job"),
+        (JobState::Blocked, ActionCase::GiveUpBlocked, "give up a blocked job"),
+    ] {
+        if !l.sources(state).is_empty() && l.case(case) != l.action(case.action()) {
+            out.push_str(&describe_action(name, l.case(case)));
+        }
+    }
+    if let Some(version) = &l.source_version {
+        out.push_str(&format!("* The actions were compared with the source of version {version}.\n"));
+    }
+    if let Some(warning) = &l.late_result {
+        out.push_str(&format!("* {warning}\n"));
+    }
+    for (state, why) in &l.unknown {
+        let always = if l.sources(*state).is_empty() { "" } else { " always" };
+        out.push_str(&format!("* pgwake doesn't{always} show {} jobs: {why}.\n", state.word()));
+    }
+    for limit in &l.limits {
+        out.push_str(&format!("* {limit}\n"));
+    }
+    if !l.index.is_empty() {
+        let of_sources = l.states.values().flatten().filter_map(|source| source.index.as_ref());
+        let indexes: BTreeSet<&String> = l.index.values().chain(of_sources).collect();
+        out.push_str("\nIndexes for large tables:\n\n```sql\n");
+        for index in indexes {
+            let fill =
+                |text: String, (name, sql): (&String, &String)| text.replace(&format!("{{{name}}}"), sql);
+            let table = match p.table.as_str() {
+                "*" => "TABLE".to_owned(),
+                table if p.has_table_per_queue() => table.to_owned(),
+                table => table.replace('*', "PREFIX"),
+            };
+            let index = l
+                .sql
+                .iter()
+                .fold(index.clone(), fill)
+                .replace("{table}", &table)
+                .replace("{schema}.", "")
+                .replace("{*}", "QUEUE")
+                .replace('*', "QUEUE");
+            out.push_str(&format!("{index};\n"));
+        }
+        out.push_str("```\n");
+    }
+    out
+}
+
+/// The lines of an older release's description that the next newer one lacks.
+fn differences(title: &str, older: &str, newer: &str) -> String {
+    let mut list = String::new();
+    for line in older.lines() {
+        if line.is_empty() || newer.lines().any(|known| known == line) {
+            continue;
+        }
+        if line.starts_with("create ") {
+            list.push_str(&format!("* Index: `{line}`\n"));
+        } else if line.trim_start().starts_with('*') {
+            list.push_str(&format!("{line}\n"));
+        }
+    }
+    if list.is_empty() {
+        return list;
+    }
+    format!("\n**{title}**, where it differs from the release above:\n\n{list}")
 }
 
 /// The library's name. For older releases, also the first one that the profile fits.
@@ -181,7 +218,6 @@ fn describe_action(name: &str, action: &ActionSql) -> String {
     out
 }
 
-/// Describes when a library's leases end.
 /// What the verdict can know about each library.
 fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
     let mut out = "\n## What pgwake can know\n\n\
@@ -197,6 +233,12 @@ fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
             |name: &str| sections[name].as_array().map_or(!sections[name].is_null(), |all| !all.is_empty());
         let yes = |is: bool| if is { "yes" } else { "no" };
         let has_times = !l.sources(JobState::Done).is_empty() && l.job.finished_at.is_some();
+        let may_delete = sections["history"][0]["may_delete"] == true;
+        let finished = if may_delete && l.sources(JobState::Done).is_empty() {
+            "only failed ones"
+        } else {
+            yes(has("history") || has_times)
+        };
         let in_history = sections["history"].to_string().contains("traceback");
         let workers = match (has("workers"), sections["rescue"]["heartbeat"] == true) {
             (true, _) => "yes",
@@ -212,7 +254,7 @@ fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
         out.push_str(&format!(
             "| {} | {} | {} | {workers} | {} | {} | {rescuer} |\n",
             title(p, l),
-            yes(has("history") || has_times),
+            finished,
             yes(l.job.error.is_some() || in_history),
             yes(has("blocked")),
             sections["mover"]["name"].as_str().unwrap_or("—"),
@@ -221,18 +263,16 @@ fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
     out
 }
 
+/// When a library's leases end, if its profile has a rule for all jobs.
 fn lease_end(l: &Library) -> &'static str {
-    let until = &l.lease.until;
-    if until == "null::timestamptz" {
-        "never"
-    } else if until.contains("infinity'::timestamptz") {
-        "with its session"
-    } else if until.contains("select") || until.contains("heartbeat") {
+    let sections = serde_json::to_value(l).unwrap();
+    let rescue = &sections["rescue"];
+    if rescue["heartbeat"] == true {
         "when heartbeats stop"
-    } else if until.contains("interval") || until.contains("{rescue_after}") {
-        "after a fixed time"
+    } else if !rescue["after"].is_null() {
+        "after a timeout"
     } else {
-        "at a time in the row"
+        "—"
     }
 }
 
