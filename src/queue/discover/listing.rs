@@ -27,10 +27,14 @@ select f.nr, f.schema, f.name, f.found from (
   join pg_class c on c.relname like p.pattern and c.relkind in ('r', 'p', 'f', 'v') and not c.relispartition
   join pg_namespace n on n.oid = c.relnamespace and (p.schema = '' or n.nspname = p.schema)
   where n.nspname !~ '^pg_(toast|temp)' and n.nspname not in ('pg_catalog', 'information_schema')
-    and not exists (
-      select from unnest(string_to_array(nullif(p.columns, ''), E'\\n')) k(name)
+    and case when p.columns = '' then true
+             -- One lookup rules out most tables.
+             when (select a.attnum from pg_attribute a
+                   where a.attrelid = c.oid and a.attname = split_part(p.columns, E'\\n', -1)::name) is null then false
+             else not exists (
+      select from unnest(string_to_array(p.columns, E'\\n')) k(name)
       where not exists (select from pg_attribute a
-                        where a.attrelid = c.oid and a.attname = k.name and a.attnum > 0 and not a.attisdropped))
+                        where a.attrelid = c.oid and a.attname = k.name and a.attnum > 0 and not a.attisdropped)) end
     and not exists (select from pg_attribute a
                     where a.attrelid = c.oid and p.lacks <> '' and string_to_array(p.lacks, E'\\n')
                           && array[a.attname::text, a.attname || ' ' || format_type(a.atttypid, null)])

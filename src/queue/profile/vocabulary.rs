@@ -1,5 +1,8 @@
 //! The words that applications use for the states of a job.
 
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
 use crate::model::JobState;
 
 /// Within a state, the most common words come first.
@@ -39,6 +42,11 @@ fn is_among(word: &str, list: &str) -> bool {
 
 /// The state that a word usually means. Every word for waiting means `Ready`.
 pub(in crate::queue) fn usual_state(word: &str) -> Option<JobState> {
+    static STATES: LazyLock<HashMap<String, JobState>> = LazyLock::new(states_by_word);
+    STATES.get(&squash(word)).copied()
+}
+
+fn states_by_word() -> HashMap<String, JobState> {
     let lists = [
         (READY, JobState::Ready),
         (LATER, JobState::Ready),
@@ -49,7 +57,11 @@ pub(in crate::queue) fn usual_state(word: &str) -> Option<JobState> {
         (DEAD, JobState::Failed),
         (CANCELLED, JobState::Cancelled),
     ];
-    lists.into_iter().find(|(list, _)| is_among(word, list)).map(|(_, state)| state)
+    let mut states = HashMap::new();
+    for (list, state) in lists {
+        states.extend(list.split(' ').map(|word| (squash(word), state)));
+    }
+    states
 }
 
 /// Sorts the words of one state, so that the one that pgwake should write comes first.
