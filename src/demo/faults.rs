@@ -53,6 +53,7 @@ impl Demo {
         match fault {
             Fault::MuteWakeups => self.controls.is_muted(),
             Fault::PauseProducers => self.controls.is_paused(),
+            Fault::BadDeploy => self.worker_config.deploy.is_bad(),
             Fault::KillWorkers => self.workers.lock().await.is_none(),
             _ => self.is_blocking(fault).await,
         }
@@ -71,6 +72,7 @@ impl Demo {
                 injection.worker = Some(SECOND.to_owned());
                 self.freeze_listener().await
             }
+            Fault::BadDeploy => Ok(self.worker_config.deploy.switch()),
             Fault::ListenerDown => self.add_jobs_without_workers().await,
             Fault::HoldQueue
             | Fault::DeafListener

@@ -66,7 +66,9 @@ struct Stage<'a> {
     steps: Vec<Moments>,
     guide: Guide,
     /// Time of the lesson's last action. Worker steps before that time are ignored.
-    acted: (Instant, DateTime<Utc>),
+    acted: DateTime<Utc>,
+    /// Later steps are ignored, too, while a tick looks for its time.
+    until: Option<DateTime<Utc>>,
 }
 
 impl Demo {
@@ -102,15 +104,15 @@ impl Demo {
         queue::release_all_jobs(&session).await?;
         queue::postpone_jobs(&session, false).await?;
         queue::watch_workers(&session).await?;
-        let (reader, acted) = (StepReader::default(), (Instant::now(), Utc::now()));
-        let mut stage = Stage { demo: self, session, reader, steps: Vec::new(), guide, acted };
+        let reader = StepReader::default();
+        let mut stage =
+            Stage { demo: self, session, reader, steps: Vec::new(), guide, acted: Utc::now(), until: None };
         if lesson != Lesson::NobodyListens {
             stage.start_workers(lesson).await;
             let is_idle = |step: &Step| u64::from(*step == Step::FoundNothing);
             stage.wait_until(|s| s.count(is_idle).len() >= WORKERS).await?;
         }
         stage.steps.clear();
-        stage.guide.since = Some(Utc::now());
         match lesson {
             Lesson::AtCommit => stage.at_commit().await?,
             Lesson::Folding => stage.folding().await?,
@@ -157,8 +159,12 @@ impl Stage<'_> {
 
     /// Records an action that the lesson is about to take. The server is local, so it shares our clock.
     fn act(&mut self, who: Who, step: Step) {
-        self.acted = (Instant::now(), Utc::now());
-        let moments = vec![TimedStep { at: self.acted.1, step }];
+        self.acted = Utc::now();
+        if self.guide.since.is_none() {
+            self.guide.since = Some(self.acted);
+            self.demo.emit(Event::Guide(self.guide.clone()));
+        }
+        let moments = vec![TimedStep { at: self.acted, step }];
         let moments = Moments { queue: "jobs".to_owned(), who, moments };
         self.demo.emit(Event::Moments(moments.clone()));
         self.steps.push(moments);
@@ -175,9 +181,12 @@ impl Stage<'_> {
     /// Sums `number` over the steps since the last action, per worker. Omits workers whose sum is 0.
     fn count(&self, number: impl Fn(&Step) -> u64) -> BTreeMap<&Who, u64> {
         let mut counts = BTreeMap::new();
-        let since = self.acted.1 - CLOCK_ERROR;
+        let since = self.acted - CLOCK_ERROR;
         for moments in self.steps.iter().filter(|m| m.who != Who::Producer) {
-            let recent = moments.moments.iter().filter(|m| m.at >= since);
+            let recent = moments
+                .moments
+                .iter()
+                .filter(|m| m.at >= since && self.until.is_none_or(|until| m.at <= until));
             let n: u64 = recent.map(|m| number(&m.step)).sum();
             if n > 0 {
                 *counts.entry(&moments.who).or_default() += n;
@@ -209,7 +218,12 @@ impl Stage<'_> {
 
     /// Records the outcome of the next open expectation.
     fn tick(&mut self, is_true: bool) {
-        let seconds = self.acted.0.elapsed().as_secs_f64();
+        self.tick_at(is_true, Utc::now());
+    }
+
+    /// Like the lesson's steps, it counts from the first action.
+    fn tick_at(&mut self, is_true: bool, at: DateTime<Utc>) {
+        let seconds = (at - self.guide.since.unwrap_or(at)).as_seconds_f64().max(0.0);
         if let Some(next) = self.guide.expected.iter_mut().find(|e| e.outcome.is_none()) {
             next.outcome = Some((is_true, seconds));
         }
@@ -217,9 +231,23 @@ impl Stage<'_> {
     }
 
     async fn expect(&mut self, is_true: impl Fn(&Self) -> bool) -> Result<(), DemoError> {
-        let outcome = self.wait_until(is_true).await?;
-        self.tick(outcome);
+        let outcome = self.wait_until(&is_true).await?;
+        let at = if outcome { self.true_since(is_true) } else { Utc::now() };
+        self.tick_at(outcome, at);
         Ok(())
+    }
+
+    /// The time of the step that made it true. Its report arrived later.
+    fn true_since(&mut self, is_true: impl Fn(&Self) -> bool) -> DateTime<Utc> {
+        let moments = self.steps.iter().flat_map(|steps| &steps.moments);
+        let mut times: Vec<DateTime<Utc>> = moments.map(|moment| moment.at.max(self.acted)).collect();
+        times.sort();
+        let first = times.partition_point(|at| {
+            self.until = Some(*at);
+            !is_true(self)
+        });
+        self.until = None;
+        times.get(first).copied().unwrap_or_else(Utc::now)
     }
 
     /// Expects that no worker hears a wake-up for a while.
@@ -283,7 +311,7 @@ impl Stage<'_> {
     async fn listener_in_transaction(&mut self) -> Result<(), DemoError> {
         let channel = self.demo.worker_config.profiles[0].channel.clone().unwrap_or_default();
         let producer = self.demo.producer().await?;
-        let listener = Who::Worker("a session".to_owned());
+        let listener = Who::Worker(Lesson::SESSION.to_owned());
         self.act(listener.clone(), Step::Did("LISTEN, BEGIN … and stays in its transaction".to_owned()));
         let session = Session::connect(self.demo.conninfo(), Purpose::Listen).await?;
         queue::listen_in_transaction(&session, &channel).await?;

@@ -5,6 +5,7 @@
 pub mod binaries;
 mod blockers;
 mod cluster;
+mod deploy;
 pub mod drill;
 mod error;
 mod faults;
@@ -59,7 +60,7 @@ pub struct DemoOptions {
     pub fallback: Duration,
     /// Lease of the worker that crashes.
     pub doomed_lease: Duration,
-    /// Approximate time after which the doomed worker crashes by itself.
+    /// Approximate time after which the doomed worker crashes by itself. By default it waits until somebody asks.
     pub doomed_life: Duration,
     /// How long a backend stays frozen. Long enough for heartbeats to detect the freeze.
     pub frozen_for: Duration,
@@ -76,7 +77,7 @@ impl Default for DemoOptions {
             rate: 40.0,
             fallback: Duration::from_secs(15),
             doomed_lease: Duration::from_secs(18),
-            doomed_life: Duration::from_secs(50),
+            doomed_life: Duration::MAX,
             frozen_for: Duration::from_secs(30),
             lesson_patience: Duration::from_secs(20),
             sink: None,
@@ -149,6 +150,7 @@ impl Demo {
             options,
             runtime: Handle::current(),
             second_listener: Arc::default(),
+            deploy: deploy::Deploy::default(),
         };
         let workers = Workers::start(&worker_config, true);
         let sink = worker_config.options.sink.clone();

@@ -1,4 +1,4 @@
-//! The demo's workers: two steady ones, a slow one, and one that crashes now and then while it runs jobs.
+//! The demo's workers: two steady ones, a slow one, and one that can be crashed while it runs jobs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicUsize, Ordering};
@@ -9,6 +9,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
+use super::deploy::Deploy;
 use super::producers::{Producer, is_topic};
 use super::{DemoError, DemoOptions};
 use crate::config;
@@ -17,7 +18,7 @@ use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Job, Leased};
 use crate::text::counted;
-use crate::worker::{self, Handler, HandlerError, Practice, Setup, Stop};
+use crate::worker::{self, Handler, HandlerError, Setup, Stop};
 
 /// Before it crashes, a worker waits up to this long for a job, so that it crashes while holding leases.
 const LAST_JOBS_WITHIN: Duration = Duration::from_secs(3);
@@ -42,6 +43,7 @@ pub(super) struct WorkerConfig {
     pub runtime: Handle,
     /// Backend pid of the LISTEN session of [`SECOND`].
     pub second_listener: Arc<AtomicI32>,
+    pub deploy: Deploy,
 }
 
 impl WorkerConfig {
@@ -129,7 +131,7 @@ pub(super) struct Workers {
 }
 
 impl Workers {
-    /// Starts the steady workers and, with `crashes`, the one that crashes now and then.
+    /// Starts the steady workers and, with `crashes`, the one that can be crashed.
     pub(super) fn start(config: &WorkerConfig, crashes: bool) -> Self {
         let (stop, stopped) = Stop::new();
         let mut tasks = JoinSet::new();
@@ -195,7 +197,7 @@ async fn keep_running(
             () = sleep(pause) => {}
             _ = stopped.wait_for(|stop| *stop) => return None,
         }
-        let handler = Practice::Simulate { pace };
+        let handler = config.deploy.handler(pace);
         let run = worker::run(config.setup(name), handler, None, config.worker_sink(name), stopped.clone());
         match run.await {
             Ok(summary) => return Some(summary.given_back),
@@ -213,20 +215,19 @@ async fn keep_crashing(
 ) {
     for number in 1_u64.. {
         let name = format!("doomed-{number}");
-        let handler = Arc::<CrashHandler>::default();
+        let handler = Arc::new(CrashHandler { deploy: config.deploy.clone(), ..CrashHandler::default() });
         let mut setup = config.setup(&name);
         setup.settings.lease = config.options.doomed_lease;
         // Run the worker in its own task: aborting the task simulates kill -9.
         let mut task = JoinSet::new();
         task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped.clone()));
-        let life = config.options.doomed_life.mul_f64(0.9 + 0.2 * fastrand::f64());
         let mut request = None;
         tokio::select! {
             reply = requests.recv() => match reply {
                 Some(reply) => request = Some(reply),
                 None => return,
             },
-            () = sleep(life) => {}
+            () = sleep(config.options.doomed_life) => {}
             ended = task.join_next() => {
                 if *stopped.borrow() || stopped.has_changed().is_err() {
                     return;
@@ -288,6 +289,7 @@ pub(super) async fn crash_publisher(
 /// Simulates work. Once `is_crashing` is set, `handle` does the work but never returns.
 #[derive(Debug, Default)]
 struct CrashHandler {
+    deploy: Deploy,
     is_crashing: AtomicBool,
     /// Each running job holds a clone, so the reference count shows whether one runs. Messages don't.
     running: Arc<()>,
@@ -311,7 +313,7 @@ impl CrashHandler {
 impl Handler for Arc<CrashHandler> {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
         let _running = (!is_topic(&job.job_type)).then(|| self.running.clone());
-        let outcome = Practice::Simulate { pace: 100 }.handle(job).await;
+        let outcome = self.deploy.handler(100).handle(job).await;
         if self.is_crashing.load(Ordering::Relaxed) {
             self.finished.fetch_add(1, Ordering::Relaxed);
             std::future::pending::<()>().await;

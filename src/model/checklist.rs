@@ -45,6 +45,7 @@ pub(crate) enum Sign {
     /// The finding with this name applies.
     Finding(&'static str),
     NoProblem,
+    Undone,
     OwnSessionLost,
     OwnSessionsBack,
     WorkerStoppedListening,
@@ -127,6 +128,11 @@ impl Injection {
         let piles_up = see(Sign::NotificationsPileUp, "notifications pile up in the server");
         let shrinks = then(Sign::NotificationsGone, "you end its session in Sessions, and they are gone");
         match self.fault {
+            Fault::BadDeploy => vec![
+                see(Sign::Finding("failing"), "pgwake names the type that fails, and its error"),
+                then(Sign::Undone, "you choose the fault again, which rolls the deploy back"),
+                then(Sign::NoProblem, "jobs succeed again; the top row retries any that failed"),
+            ],
             Fault::KillListener => vec![
                 see(Sign::OwnSessionLost, "pgwake loses its LISTEN session"),
                 then(Sign::OwnSessionsBack, "it listens again"),
@@ -199,7 +205,7 @@ impl Injection {
                 vec![
                     see(Sign::WorkerGone, format!("pgwake sees that {worker} is dead")),
                     see(Sign::WorkerHolds, format!("it still holds its {jobs}")),
-                    then(Sign::WorkerHoldsNothing, "its leases end, so that other workers can take over"),
+                    then(Sign::WorkerHoldsNothing, "you release them from the top row, or its leases end"),
                     well,
                 ]
             }

@@ -36,10 +36,22 @@ text_enum! {
         Poison = "add a job that fails at every attempt",
         RestartFast = "restart the server",
         RestartImmediate = "crash and restart the server",
+        /// Every job of one type fails.
+        BadDeploy = "a bad deploy (again: roll it back)",
     }
 }
 
 impl Fault {
+    /// The menu begins with these, which people meet most often.
+    pub(crate) const COMMON: [Self; 6] = [
+        Self::BadDeploy,
+        Self::CrashWorker,
+        Self::LockRows,
+        Self::KillWorkers,
+        Self::MuteWakeups,
+        Self::RestartFast,
+    ];
+
     /// Whether the dashboard's headline should report this fault.
     pub fn is_trouble(self) -> bool {
         !matches!(
@@ -56,6 +68,7 @@ impl Fault {
     /// The visible effect on the screen.
     pub fn expect(self) -> &'static str {
         match self {
+            Self::BadDeploy => "invoice jobs fail; after the rollback, a retries them",
             Self::KillListener => "a lost connection (57P01), then its recovery time",
             Self::FreezeListener => "within 9 s: no answer to a heartbeat, then a reconnect and a scan",
             Self::ListenerDown => "ready jobs pile up; the startup scan finds them all",

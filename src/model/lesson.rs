@@ -22,6 +22,9 @@ text_enum! {
 }
 
 impl Lesson {
+    /// The name of the listener that stays in a transaction.
+    pub(crate) const SESSION: &str = "a session";
+
     /// The conclusion of the lesson.
     pub fn title(self) -> &'static str {
         match self {

@@ -223,8 +223,8 @@ impl Run {
         }
         if let Some(first) = claim.jobs.first() {
             // The expiry minus the lease length is the time of the claim, by the server's clock.
-            let claimed_at =
-                first.expires.filter(|_| !first.was_scheduled && !first.was_expired).map(|end| end - lease);
+            let are_new = claim.jobs.iter().all(|job| !job.was_scheduled && !job.was_expired);
+            let claimed_at = if are_new { first.expires.map(|end| end - lease) } else { None };
             served.moments.add(
                 Instant::now(),
                 Step::Claimed {

@@ -335,7 +335,8 @@ fn ensure_workable(
     handler: &dyn AnyHandler,
     keep: Option<Duration>,
 ) -> Result<(), WorkerError> {
-    let (name, profile) = (queue.name().to_owned(), queue.work_profile());
+    let name = queue.name().to_owned();
+    let profile = queue.work_profile();
     let relation = profile.relation();
     let why = if let Some(why) = queue.work_refusal() {
         why

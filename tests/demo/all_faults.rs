@@ -196,6 +196,23 @@ async fn messages_leased_by_a_crashed_publisher_are_sent_again() {
 }
 
 #[tokio::test]
+async fn a_bad_deploy_breaks_one_type_until_it_is_rolled_back() {
+    let demo = Broken::start().await;
+    demo.inject(Fault::BadDeploy).await;
+    let broken = "select count(*) from pgwake.jobs where last_error like 'KeyError%'";
+    demo.until("invoices fail", &format!("{broken} and job_type = 'invoice'")).await;
+    demo.flows().await;
+    let client = demo.client().await;
+    assert_eq!(number(&client, &format!("{broken} and job_type <> 'invoice'")).await, 0);
+    assert_eq!(demo.inject(Fault::BadDeploy).await, "the deploy was rolled back");
+    let last = number(&client, "select max(id) from pgwake.jobs").await;
+    let done = format!(
+        "select count(*) from pgwake.jobs where job_type = 'invoice' and status = 'done' and id > {last}"
+    );
+    demo.until("invoices succeed", &done).await;
+}
+
+#[tokio::test]
 async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::Poison).await;

@@ -2,7 +2,6 @@
 
 use std::ops::Deref;
 use std::sync::LazyLock;
-use std::time::Duration;
 
 use pgwake::demo::{Demo, DemoOptions, Halt, Options, Server};
 use pgwake::model::Fault;
@@ -29,16 +28,10 @@ pub fn server() -> Options {
     Options { copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() }
 }
 
-/// A demo with few jobs, whose doomed worker crashes only when a test injects that fault.
+/// A demo with few jobs.
 pub fn options() -> DemoOptions {
     let usual = DemoOptions::default();
-    DemoOptions {
-        server: server(),
-        rate: sized(12.0, usual.rate),
-        doomed_life: Duration::from_secs(3600),
-        lesson_patience: DEADLINE,
-        ..usual
-    }
+    DemoOptions { server: server(), rate: sized(12.0, usual.rate), lesson_patience: DEADLINE, ..usual }
 }
 
 /// A demo that has waited for its turn.

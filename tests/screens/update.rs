@@ -275,9 +275,18 @@ fn faults_are_offered_only_in_the_demo() {
     let mut app = connected(Setup { faults: Fault::ALL.to_vec(), ..setup() });
     keys(&mut app, "F");
     press(&mut app, Key::Down);
-    assert_eq!(press(&mut app, Key::Enter), [Intent::Fault(Fault::FreezeListener)]);
+    assert_eq!(press(&mut app, Key::Enter), [Intent::Fault(Fault::CrashWorker)]);
     // Each fault has its own key, even after the ninth.
-    for (key, fault) in "123456789abcdefghi".chars().zip(Fault::ALL) {
+    let first = [
+        Fault::BadDeploy,
+        Fault::CrashWorker,
+        Fault::LockRows,
+        Fault::KillWorkers,
+        Fault::MuteWakeups,
+        Fault::RestartFast,
+    ];
+    let more = Fault::ALL.into_iter().filter(|fault| !first.contains(fault));
+    for (key, fault) in "1234567890abcdefghi".chars().zip(first.into_iter().chain(more)) {
         keys(&mut app, "F");
         assert_eq!(press(&mut app, Key::Char(key)), [Intent::Fault(fault)]);
     }

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
 use super::{alerts, details, help, operation, session, table_reading, worker};
 use crate::diagnosis::FINDINGS;
-use crate::model::Intent;
+use crate::model::{Fault, Intent};
 use crate::text::{fit, width};
 use crate::tui::state::dialog::{Choice, Dialog, MENU_KEYS};
 use crate::tui::{Role, Ui, panes};
@@ -76,10 +76,16 @@ fn text_rows(ui: Ui<'_>, lines: &[String], keys: &[(&str, &str)], cells: usize) 
 
 fn menu_rows(ui: Ui<'_>, list: &[Choice], at: usize, cells: usize, room: usize) -> Rows {
     let mut rows = Rows::new();
+    let first_of_more = list.iter().position(
+        |choice| matches!(choice.intent, Intent::Fault(fault) if !Fault::COMMON.contains(&fault)),
+    );
     // four rows below the list are always visible, and so is the selected row
-    let shown = room.saturating_sub(4).max(1);
+    let shown = room.saturating_sub(4 + usize::from(first_of_more.is_some())).max(1);
     let first = (at + 1).saturating_sub(shown);
     for (i, (choice, key)) in list.iter().zip(MENU_KEYS.chars()).enumerate().skip(first).take(shown) {
+        if first_of_more.is_some_and(|more| i == more.max(first)) {
+            rows.push(vec![ui.piece("more", Role::Title)]);
+        }
         let chosen = i == at;
         rows.push(vec![
             ui.piece(if chosen { "▶ " } else { "  " }, Role::Accent),
@@ -99,7 +105,7 @@ fn menu_rows(ui: Ui<'_>, list: &[Choice], at: usize, cells: usize, room: usize) 
     rows.push(vec![ui.piece(fit(&expected, widest), Role::Dim)]);
     rows.push(Vec::new());
     let last = MENU_KEYS.chars().nth(list.len().saturating_sub(1)).unwrap_or('1');
-    let range = if last > '9' { format!("1-9 a-{last}") } else { format!("1-{last}") };
+    let range = if last > '9' { format!("0-9 a-{last}") } else { format!("1-{last}") };
     rows.push(key_hints(ui, &[(&range, "run it"), ("Enter", "run the selected one"), ("Esc", "back")]));
     rows
 }

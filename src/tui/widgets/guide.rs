@@ -14,8 +14,12 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let Some((guide, _)) = &ui.app.world().guide else { return area };
     let cells = usize::from(area.width.saturating_sub(4));
     let mut rows = Rows::new();
+    // A lesson's steps are shown with a delay, and its ticks wait for them.
+    let shown_s =
+        guide.since.map_or(f64::MAX, |since| (ui.app.steps_until(ui.now) - since).as_seconds_f64());
     for expected in &guide.expected {
-        push_expected(ui, &mut rows, expected, cells);
+        let outcome = expected.outcome.filter(|(_, seconds)| *seconds <= shown_s);
+        push_expected(ui, &mut rows, &Expected { outcome, ..expected.clone() }, cells);
     }
     push_wrapped(ui, &mut rows, &guide.advice, Role::Dim, cells);
     let key = |action| ui.app.keys().key_text(action);

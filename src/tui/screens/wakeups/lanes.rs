@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 
 use super::NAME;
 use crate::diagnosis::series::Curve;
-use crate::model::{Step, Who};
+use crate::model::{Lesson, Step, Who};
 use crate::text::{count, counted, fit_middle, rate};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::QueueState;
@@ -107,6 +107,7 @@ pub(super) struct Lanes<'a> {
     window: Window,
     /// Only the demo's producers report their commits.
     has_commits: bool,
+    lesson: Option<Lesson>,
 }
 
 impl<'a> Lanes<'a> {
@@ -123,21 +124,28 @@ impl<'a> Lanes<'a> {
         let workers = ui.app.workers().into_iter().filter(is_shown).collect();
         let queue = ui.app.queue();
         let has_commits = queue.is_some_and(|queue| queue.steps.knows(&Who::Producer));
-        Self { queue, workers, window, has_commits }
+        Self { queue, workers, window, has_commits, lesson: None }
     }
 
     pub(super) fn of_lesson(ui: Ui<'a>, window: Window) -> Self {
         let now = ui.app.server_now(ui.now);
         let takes_part = |worker: &&WorkerLine| worker.row.as_ref().is_some_and(|row| row.is_alive(now));
         let workers = ui.app.workers().into_iter().filter(takes_part).collect();
-        Self { queue: ui.app.queue(), workers, window, has_commits: true }
+        let lesson = ui.app.world().guide.as_ref().and_then(|(guide, _)| guide.lesson);
+        Self { queue: ui.app.queue(), workers, window, has_commits: true, lesson }
     }
 
     /// Rows if each of `workers` is `tall` rows high.
     fn rows(&self, workers: usize, tall: u16) -> u16 {
         let workers = u16::try_from(workers).unwrap_or(u16::MAX).saturating_mul(tall);
         let wakeups_and_waiting = if self.window.is_live { 1 + waiting_rows(tall) } else { 0 };
-        workers.saturating_add(u16::from(self.has_commits) + wakeups_and_waiting)
+        workers.saturating_add(
+            u16::from(self.has_commits) + u16::from(self.has_session()) + wakeups_and_waiting,
+        )
+    }
+
+    fn has_session(&self) -> bool {
+        self.lesson == Some(Lesson::ListenerInTransaction)
     }
 
     pub(super) fn least_rows(&self) -> u16 {
@@ -158,6 +166,7 @@ impl<'a> Lanes<'a> {
         let Some(queue) = self.queue else { return };
         let tall = self.tall(area.height);
         let mut lanes: Vec<Lane> = self.has_commits.then(|| self.commits(queue)).into_iter().collect();
+        lanes.extend(self.has_session().then(|| self.session(queue)));
         lanes.extend(self.window.is_live.then(|| self.wakeups(queue)));
         let room = usize::from(area.height.saturating_sub(self.rows(0, tall)) / tall).max(1);
         let selected = ui.app.table(List::Workers).selection.row();
@@ -234,6 +243,26 @@ impl<'a> Lanes<'a> {
         Lane { name: name.to_owned(), rows: vec![row], total: counted(jobs.iter().sum(), "job") }
     }
 
+    /// The listener in a transaction. Its steps are BEGIN, COMMIT, and hearing what it has missed.
+    fn session(&self, queue: &QueueState) -> Lane {
+        let who = Who::Worker(Lesson::SESSION.to_owned());
+        let mut row = labelled("in a transaction ", '─', Role::Warn, self.column_of_step(queue, &who, 1));
+        if self.column_of_step(queue, &who, 2) < self.window.columns() {
+            let (symbol, role, _) = legend_entry(Cell::Woken);
+            row.push((symbol, role));
+        }
+        Lane { name: Lesson::SESSION.to_owned(), rows: vec![row], total: String::new() }
+    }
+
+    /// The column of step number `n` of `who`, or the end if it hasn't come yet.
+    fn column_of_step(&self, queue: &QueueState, who: &Who, n: usize) -> usize {
+        let edges = &self.window.edges;
+        match queue.steps.of(who, edges[0], self.window.end()).nth(n) {
+            Some(step) => edges.partition_point(|edge| *edge <= step.at).saturating_sub(1),
+            None => self.window.columns(),
+        }
+    }
+
     fn wakeups(&self, queue: &QueueState) -> Lane {
         let heard = queue.steps.counts(&Who::Dashboard, &self.window.edges);
         let total = counted(heard.iter().sum(), "wake-up");
@@ -266,7 +295,15 @@ impl<'a> Lanes<'a> {
         };
         let line = |level| cells.iter().zip(&running).map(|(cell, n)| symbol(level, *cell, *n)).collect();
         let total = if most > 0 { format!("up to {}", counted(most, "job")) } else { String::new() };
-        Lane { name, rows: (0..tall).rev().map(line).collect(), total }
+        let mut rows: Vec<Row> = (0..tall).rev().map(line).collect();
+        if self.lesson == Some(Lesson::NobodyListens) {
+            let started = self.column_of_step(queue, &who, 0);
+            for row in &mut rows {
+                row[..started].fill((' ', Role::Dim));
+            }
+            rows[usize::from(tall) - 1].splice(..started, labelled("stopped ", '─', Role::Dim, started));
+        }
+        Lane { name, rows, total }
     }
 
     fn waiting(&self, ui: Ui<'_>, queue: &QueueState, tall: u16) -> Lane {
@@ -308,6 +345,10 @@ impl<'a> Lanes<'a> {
         }
         Lane { name: String::new(), rows: vec![row], total: String::new() }
     }
+}
+
+fn labelled(text: &str, fill: char, role: Role, columns: usize) -> Row {
+    text.chars().chain(std::iter::repeat(fill)).take(columns).map(|symbol| (symbol, role)).collect()
 }
 
 fn waiting_rows(tall: u16) -> u16 {

@@ -86,11 +86,15 @@ pub struct Choice {
 }
 
 /// Keys of the choices in a menu, in order.
-pub const MENU_KEYS: &str = "123456789abcdefghi";
+pub const MENU_KEYS: &str = "1234567890abcdefghi";
 
 impl Dialog {
     pub(in crate::tui::state) fn of_faults(faults: &[Fault]) -> Self {
         let choice = |f: &Fault| Choice { title: f.title(), expect: f.expect(), intent: Intent::Fault(*f) };
+        let mut faults = faults.to_vec();
+        faults.sort_by_key(|fault| {
+            Fault::COMMON.iter().position(|common| common == fault).unwrap_or(usize::MAX)
+        });
         Self::Menu { title: "Break something", list: faults.iter().map(choice).collect(), at: 0 }
     }
 

@@ -224,6 +224,7 @@ impl Checklist {
         let backlog = || queue.backlog.as_ref().map(|(backlog, _)| backlog).filter(|b| b.taken_at >= done);
         let has_failed = || Some(poison_jobs(&backlog()?.failed) > self.poisoned);
         Some(match sign {
+            Sign::Undone => self.undone.is_some(),
             Sign::JobsWait => oldest_s()? >= WAITS_S,
             Sign::NoneWaits => none_waits()?,
             Sign::NotificationsPileUp => *s.vitals.queue_usage.current()? >= PILE,

@@ -66,8 +66,9 @@ impl Line {
 #[derive(Clone, Debug, Default)]
 pub struct Steps {
     lanes: BTreeMap<Who, VecDeque<TimedStep>>,
-    /// Milliseconds that jobs waited to be claimed. Index 0: found after a wake-up; 1: found by a fallback scan.
+    /// Milliseconds that jobs waited to be claimed. Index 0: found after a wake-up; 1: without one, by the timer.
     waits: [VecDeque<f64>; 2],
+    found: [u64; 2],
 }
 
 /// Adds a value, and forgets the oldest if there are too many.
@@ -92,22 +93,41 @@ impl Steps {
     }
 
     pub fn add(&mut self, new: Moments) {
-        for moment in &new.moments {
-            if let Step::Claimed { waited_ms: Some(ms), reason, .. } = moment.step
-                && let Some(by) =
-                    [ScanReason::Notify, ScanReason::Fallback].iter().position(|r| *r == reason)
-            {
-                push(&mut self.waits[by], ms);
-            }
-        }
         let lane = self.lanes.entry(new.who).or_default();
-        lane.extend(new.moments);
+        lane.extend(new.moments.iter().cloned());
         lane.drain(..lane.len().saturating_sub(STEPS_PER_WORKER));
+        for moment in &new.moments {
+            self.count_wait(moment);
+        }
         if self.lanes.len() > MOST_LANES {
             let quiet = self.lanes.iter().min_by_key(|(_, lane)| lane.back().map(|m| m.at));
             let quiet = quiet.map(|(who, _)| who.clone());
             quiet.map(|who| self.lanes.remove(&who));
         }
+    }
+
+    fn count_wait(&mut self, moment: &TimedStep) {
+        let Step::Claimed { waited_ms: Some(ms), reason, jobs, .. } = moment.step else { return };
+        let by = match reason {
+            ScanReason::Notify => 0,
+            ScanReason::Fallback if !self.was_announced(moment.at, ms) => 1,
+            _ => return,
+        };
+        push(&mut self.waits[by], ms);
+        self.found[by] = self.found[by].saturating_add(jobs);
+    }
+
+    /// A timer that goes off for a retry also takes new jobs, whose wake-up wasn't lost.
+    fn was_announced(&self, claimed: DateTime<Utc>, waited_ms: f64) -> bool {
+        let waited = TimeDelta::milliseconds(waited_ms.clamp(0.0, path::LONGEST_WAIT_MS) as i64);
+        let from = claimed.checked_sub_signed(waited + TOGETHER).unwrap_or(claimed);
+        let to = claimed.checked_add_signed(TOGETHER).unwrap_or(claimed);
+        self.between(from, to).any(|(_, moment)| matches!(moment.step, Step::Heard(_)))
+    }
+
+    /// The jobs behind [`Steps::median_waits`]. `None` while there are none.
+    pub(crate) fn jobs_found(&self) -> Option<[u64; 2]> {
+        (self.found != [0, 0]).then_some(self.found)
     }
 
     pub fn forget_after(&mut self, at: DateTime<Utc>) {
@@ -169,7 +189,10 @@ impl Steps {
                 match moment.step {
                     Step::Claimed { jobs, .. } => held += jobs,
                     Step::Finished { left, .. } => held = left,
-                    Step::Looked(ScanReason::Startup) => held = 0,
+                    Step::Looked(ScanReason::Startup) => {
+                        held = 0;
+                        most = 0;
+                    }
                     _ => {}
                 }
                 most = most.max(held);
@@ -195,6 +218,7 @@ impl Steps {
                     Step::Looked(ScanReason::Fallback) if state != Cell::Working => {
                         (Cell::Asleep, Some(Cell::Timer))
                     }
+                    Step::Looked(ScanReason::Startup) if state == Cell::Working => (Cell::Asleep, None),
                     Step::Claimed { .. } => (Cell::Working, Some(Cell::Working)),
                     Step::FoundNothing => (Cell::Asleep, Some(Cell::FoundNothing)),
                     Step::Finished { left: 0, .. } => (Cell::Asleep, Some(Cell::Working)),
@@ -429,6 +453,25 @@ mod tests {
         let moments = vec![TimedStep { at: at(2_500), step: claimed("7") }];
         retried.add(Moments { queue: "jobs".to_owned(), who: worker("a"), moments });
         assert_eq!(retried.path(at(2_000)), one_job().path(at(2_000)), "a later claim doesn't matter");
+    }
+
+    #[test]
+    fn the_timer_counts_only_jobs_that_had_no_wake_up() {
+        let mut steps = one_job();
+        for (ms, waited) in [(1_003, 2.0), (9_000, 5_000.0)] {
+            let mut step = claimed("8");
+            if let Step::Claimed { reason, waited_ms, .. } = &mut step {
+                *reason = ScanReason::Fallback;
+                *waited_ms = Some(waited);
+            }
+            steps.add(Moments {
+                queue: "jobs".to_owned(),
+                who: worker("c"),
+                moments: vec![TimedStep { at: at(ms), step }],
+            });
+        }
+        assert_eq!(steps.median_waits(), [Some(134.0), Some(5_000.0)]);
+        assert_eq!(steps.jobs_found(), Some([1, 1]));
     }
 
     #[test]

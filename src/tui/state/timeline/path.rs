@@ -11,7 +11,7 @@ const COMMITS_WITHIN: TimeDelta = TimeDelta::milliseconds(150);
 /// Tolerance for a worker's estimate of the server's clock.
 const CLOCK_ERROR: TimeDelta = TimeDelta::milliseconds(10);
 /// A longer wait is no real one: the job was added with a time in the past.
-const LONGEST_WAIT_MS: f64 = 3_600_000.0;
+pub(super) const LONGEST_WAIT_MS: f64 = 3_600_000.0;
 /// How many of each worker's last jobs are considered for a path.
 const CANDIDATES: usize = 4;
 static PRODUCER: Who = Who::Producer;
