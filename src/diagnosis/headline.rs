@@ -165,7 +165,10 @@ pub(super) fn describe(finding: &Finding, judged: &Judged) -> Diagnosis {
         return answer(finding.name, finding.level, finding.title, detail);
     }
     if judged.verdict != Verdict::Bad {
-        let detail = format!("last problem: {} · now {}", finding.title, judged.figure);
+        let mut detail = format!("last problem: {}", finding.title);
+        if matches!(finding.gauge, super::finding::Gauge::Compares(_)) {
+            detail += &format!(" · now {}", judged.figure);
+        }
         return answer("recovering", Level::Warn, "recovering", detail);
     }
     answer(finding.name, finding.level, finding.title_for(judged), &judged.detail)
