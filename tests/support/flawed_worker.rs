@@ -78,6 +78,7 @@ impl Worker for Twin {
             handler: args.handler,
             mark,
             unrecorded: Mutex::default(),
+            at_work: tokio::sync::RwLock::default(),
         };
         let mut task = JoinSet::new();
         task.spawn(async move {
@@ -100,6 +101,8 @@ struct Life {
     mark: Mutex<Mark>,
     /// Ids of finished jobs whose results couldn't be recorded.
     unrecorded: Mutex<Vec<String>>,
+    /// Each job holds it until its result is recorded.
+    at_work: tokio::sync::RwLock<()>,
 }
 
 impl Life {
@@ -126,8 +129,15 @@ impl Life {
             self.drain().await.unwrap();
         }
         let listener = Listener::start(config, Arc::new(|_: Event| ()));
+        let stopped = async {
+            let _ = stop.wait_for(|stop| *stop).await;
+            // This flaw shows only once the late result is in the table.
+            if self.has(Flaw::NoToken) {
+                drop(self.at_work.write().await);
+            }
+        };
         tokio::select! {
-            _ = stop.wait_for(|stop| *stop) => {}
+            () = stopped => {}
             () = self.live(&listener) => {}
         }
         drop(second);
@@ -192,6 +202,7 @@ impl Life {
     }
 
     async fn handle(&self, queue: &Queue, session: &Session, job: Job) {
+        let _at_work = self.at_work.read().await;
         let (id, token) = (job.id.clone(), job.token.clone());
         if self.has(Flaw::DoneFirst) {
             let _ = queue.done(session, &[(id.clone(), token.clone())]).await;
