@@ -97,7 +97,8 @@ const STATE: &[&str] = &["queue", "state"];
 #[rustfmt::skip]
 pub static FAMILIES: &[Family] = &[
     metric("pgwake_build_info", &["version", "commit"], "Always 1. The labels are this exporter's version and, if known, the commit it was built from."),
-    metric("pgwake_up", NONE, "1 while the database answers and the numbers are fresh, otherwise 0. At 0, only metrics about the exporter itself are exported, and in a fleet the alerts that were firing."),
+    metric("pgwake_up", NONE, "1 while the database answers and the numbers are fresh, otherwise 0. \
+        At 0, only metrics about the exporter itself are exported, and in a fleet the alerts that were firing."),
     metric("pgwake_last_sample_timestamp_seconds", NONE, "When the newest sample was taken, by the server's clock."),
     metric("pgwake_samples_total", NONE, "Samples taken since this exporter started."),
     metric("pgwake_connection_losses_total", NONE, "How often the connection to the database was lost since this exporter started."),
