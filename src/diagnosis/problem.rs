@@ -80,7 +80,9 @@ impl Problem {
         }
         if self.summary.stuck.is_none() && consequence.summary.stuck.is_some() {
             self.summary.stuck.clone_from(&consequence.summary.stuck);
-            self.summary.step = Step::Look;
+            if matches!(self.summary.step, Step::Show | Step::Retry) {
+                self.summary.step = Step::Look;
+            }
         }
         self.consequences.push(consequence);
     }

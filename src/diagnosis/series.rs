@@ -47,9 +47,24 @@ struct Point {
     values: [Option<f64>; 9],
     /// The difference of two estimates says nothing about growth.
     is_ready_exact: bool,
+    /// Whether the samples just before had jobs and no wake-up. A lone wake-up, such as a health check, doesn't end that.
+    follows_silence: bool,
 }
 
 impl Point {
+    fn is_silent(&self) -> bool {
+        self.values[Curve::WakeUps as usize].is_some_and(|wake_ups| wake_ups == 0.0 || self.follows_silence)
+    }
+
+    fn has_unannounced_jobs(&self) -> bool {
+        self.values[Curve::WakeUps as usize] == Some(0.0)
+            && self.values[Curve::Arrived as usize] > Some(0.0)
+    }
+
+    fn oldest_ready(&self) -> Option<f64> {
+        self.values[Curve::OldestReady as usize]
+    }
+
     fn exact_ready(&self) -> Option<f64> {
         if self.is_ready_exact { self.values[Curve::Ready as usize] } else { None }
     }
@@ -65,6 +80,12 @@ pub(super) const TREND_SPAN: Duration = Duration::from_secs(30);
 const GROWTH_SPAN: Duration = Duration::from_secs(7);
 /// How far back [`Heard::was_heard`] looks.
 const WAS_HEARD_SPAN: Duration = Duration::from_secs(300);
+/// After this many samples with jobs and without a wake-up, one wake-up proves nothing.
+const SILENT_SAMPLES: usize = 4;
+/// The number of samples in [`Heard::wait_before_s`].
+const BEFORE_SILENCE: usize = 30;
+/// How far back [`Heard::wait_since_s`] looks.
+const SILENT_WAIT_SPAN: Duration = Duration::from_secs(120);
 
 /// Jobs per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -99,6 +120,10 @@ pub struct Heard {
     pub longest_wait_s: f64,
     /// Whether the queue is silent now, but had wake-ups in the last minutes.
     pub was_heard: bool,
+    /// While the queue is silent: the mean age of the oldest ready job in the samples before the last wake-up.
+    pub wait_before_s: Option<f64>,
+    /// While the queue is silent: the peak age of the oldest ready job in the last minutes of that silence.
+    pub wait_since_s: f64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -195,6 +220,7 @@ impl Series {
         let oldest = sample.vitals.oldest_ready.current().map(|o| o.unwrap_or(0.0));
         let claims = self.running.add(sample);
         let point = Point {
+            follows_silence: self.ends_in_silence(),
             at,
             lasts: Duration::from_millis(sample.cost.effective_ms.max(200)).mul_f64(2.5),
             values: [
@@ -339,14 +365,34 @@ impl Series {
         let per_second = all(Curve::WakeUps).sum::<f64>() / recent.len() as f64;
         // A single job may be counted one sample before its wake-up, or after it.
         let had_jobs = all(Curve::Arrived).filter(|jobs| *jobs > 0.0).count() > 1;
+        let is_silent = had_jobs && recent.iter().all(|point| point.is_silent());
         (recent.len() > 1).then_some(Heard {
             per_second,
-            is_silent: per_second == 0.0 && had_jobs,
-            was_heard: per_second == 0.0
-                && had_jobs
+            is_silent,
+            wait_before_s: if is_silent { self.wait_before_silence() } else { None },
+            wait_since_s: if is_silent { self.longest_wait_in_silence(now) } else { 0.0 },
+            was_heard: is_silent
                 && self.mean(Curve::WakeUps, WAS_HEARD_SPAN, now).is_some_and(|mean| mean > 0.0),
             longest_wait_s: all(Curve::OldestReady).fold(0.0, f64::max),
         })
+    }
+
+    fn ends_in_silence(&self) -> bool {
+        self.points.len() >= SILENT_SAMPLES
+            && self.points.iter().rev().take(SILENT_SAMPLES).all(Point::has_unannounced_jobs)
+    }
+
+    fn wait_before_silence(&self) -> Option<f64> {
+        let mut before = self.points.iter().rev().skip_while(|point| point.is_silent()).peekable();
+        // Wake-ups may have come while pgwake wasn't listening.
+        before.peek()?.values[Curve::WakeUps as usize]?;
+        let waits: Vec<f64> = before.take(BEFORE_SILENCE).filter_map(Point::oldest_ready).collect();
+        mean(&waits)
+    }
+
+    fn longest_wait_in_silence(&self, now: Duration) -> f64 {
+        let is_recent = |point: &&Point| point.is_silent() && point.at + SILENT_WAIT_SPAN >= now;
+        self.points.iter().rev().take_while(is_recent).filter_map(Point::oldest_ready).fold(0.0, f64::max)
     }
 
     /// The mean of `curve` over the last `span`, or `None` if there are no values.

@@ -3,6 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::culprit::Culprit;
+use super::facts::Facts;
 use super::since::Since;
 use crate::model::{Holder, JobMatch};
 
@@ -34,6 +35,10 @@ pub(crate) enum Step {
     Look,
     Release,
     Retry,
+    /// End the session with this pid. It blocks the queue, and does nothing.
+    EndSession(i32),
+    StartWorker,
+    Wake,
 }
 
 #[derive(Clone, Debug)]
@@ -61,6 +66,18 @@ pub(super) struct Spell {
     pub summary: Summary,
     pub since: Option<Since>,
     pub until: Option<DateTime<Utc>>,
+}
+
+/// Offers to end the culprit if it's idle in a transaction. A session that runs a statement deserves a look first.
+pub(super) fn offer_to_end(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    if let Some(Culprit::Session(pid)) = row.culprits.first()
+        && let Some(sessions) = facts.sample.sessions.current()
+        && let Some(session) = sessions.iter().find(|session| session.pid == *pid)
+        && session.state.as_deref().is_some_and(|state| state.starts_with("idle in transaction"))
+    {
+        row.step = Step::EndSession(*pid);
+    }
+    vec![row]
 }
 
 impl Summary {

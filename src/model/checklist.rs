@@ -170,7 +170,7 @@ impl Injection {
             Fault::LockRows => vec![
                 see(Sign::JobsWait, "jobs are due, and wait"),
                 see(Sign::Finding("rows-locked"), "pgwake names the session that locks them"),
-                then(Sign::NoneWaits, "you end it in Sessions, and workers claim the jobs"),
+                then(Sign::NoneWaits, "you end that session, and workers claim the jobs"),
                 well,
             ],
             Fault::PendingAlter => vec![

@@ -93,6 +93,11 @@ pub(super) fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
     }
 }
 
+pub(super) fn can_start_worker(ui: Ui<'_>) -> bool {
+    let has_handler = matches!(ui.app.setup().worker, WorkerSetup::Available { .. });
+    has_handler && !ui.app.live().worker.is_on() && can_work_here(ui.app)
+}
+
 /// Whether the key is of use now: on this queue, this screen and this row.
 pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
     let app = ui.app;
@@ -111,10 +116,9 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         }
         // The line below the verdict has it when it matters.
         Action::Table => false,
-        Action::Worker => {
-            let has_handler = matches!(app.setup().worker, WorkerSetup::Available { .. });
-            app.live().worker.is_on() || has_handler && can_work_here(app)
-        }
+        Action::Worker => app.live().worker.is_on() || can_start_worker(ui),
+        // The session of a problem's row is idle.
+        Action::CancelQuery => app.list() != List::Problems,
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),
         Action::ReleaseExpired => {

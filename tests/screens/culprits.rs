@@ -87,6 +87,27 @@ fn the_session_that_locks_is_selected_from_the_verdict_and_from_the_runbook() {
 }
 
 #[test]
+fn an_idle_session_that_locks_is_ended_from_the_first_screen_wherever_the_cursor_was() {
+    for before in ["", "5G1"] {
+        let mut app = locked_by(4242);
+        keys(&mut app, before);
+        assert_shows(&app, SIZE, &["K end session\n"]);
+        assert!(keys(&mut app, "K\n").is_empty(), "nothing happens without the pid");
+        let intents = keys(&mut app, "4242\n");
+        assert!(format!("{intents:?}").contains("pid: 4242"), "{intents:?}");
+    }
+}
+
+#[test]
+fn a_busy_session_that_locks_gets_a_look_first() {
+    let busy = sessions().into_iter().find(|session| session.state.as_deref() == Some("active")).unwrap();
+    let mut app = locked_by(busy.pid);
+    assert_shows(&app, SIZE, &["5 sessions\n"]);
+    keys(&mut app, "K");
+    assert_eq!(app.dialog(), None);
+}
+
+#[test]
 fn a_culprit_that_is_not_listed_selects_nobody_else() {
     let mut app = locked_by(999);
     keys(&mut app, "5");

@@ -3,9 +3,10 @@
 use pgwake::diagnosis::Level;
 use pgwake::diagnosis::headline::Diagnosis;
 use pgwake::model::*;
-use pgwake::tui::state::{App, WorkerSetup};
+use pgwake::tui::state::{App, Setup, WorkerSetup};
 
 use crate::fixtures::*;
+use crate::view::assert_shows;
 
 /// An app that has seen 30 seconds of samples up to `END`, each modified by `change`.
 fn after(change: impl Fn(u64, &mut Sample)) -> App {
@@ -230,6 +231,55 @@ fn jobs_that_arrive_without_a_wake_up_are_noticed_at_the_second_sample() {
     assert_eq!(diagnose(&with(1, 0, 0.6)).name, "healthy", "one sample may be a coincidence");
     assert_eq!(diagnose(&with(2, END, 0.6)).name, "healthy", "their wake-up may be on its way");
     assert_eq!(diagnose(&with(2, 0, 0.4)).name, "healthy", "workers find them soon");
+}
+
+/// A library's worker polls every 30 s. Its last statement isn't LISTEN. Wake-ups stopped `silent` seconds ago, and until
+/// then jobs waited for `waited` seconds.
+fn after_the_trigger_is_dropped(silent: u64, waited: f64) -> App {
+    let mut app = connected(setup());
+    for t in END - silent - 15..=END {
+        let mut s = quiet(t);
+        let at = s.taken_at;
+        let since_poll = (t + silent).saturating_sub(END) % 30;
+        let is_heard = t + silent <= END;
+        s.ways.always_wakes = true;
+        s.workers = Reading::unknown(Trouble::NotApplicable("none".into()));
+        s.activity.sessions =
+            Reading::exact(WorkerSessions { workers: 1, ..WorkerSessions::default() }, at);
+        s.flow.arrived = Reading::exact(3.0, at);
+        s.flow.done = Reading::exact(if since_poll == 0 { 3.0 } else { 0.0 }, at);
+        s.counts.ready = Reading::exact(1 + 3 * since_poll, at);
+        s.vitals.oldest_ready = Reading::exact(Some(if is_heard { waited } else { since_poll as f64 }), at);
+        // PgQueuer checks its channel with a notification of its own.
+        if is_heard || since_poll % 10 == 9 {
+            send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
+        }
+        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+    }
+    app
+}
+
+#[test]
+fn a_poll_does_not_end_the_warning_that_a_library_sends_no_wake_ups() {
+    for silent in [10, 30, 33, 45, 61] {
+        let app = after_the_trigger_is_dropped(silent, 0.1);
+        expect(&app, "wake-ups-missing", Level::Warn, "jobs arrive without a wake-up");
+    }
+    let too_early = after_the_trigger_is_dropped(4, 0.1);
+    assert_ne!(diagnose(&too_early).name, "wake-ups-missing");
+    let never_listened = after_the_trigger_is_dropped(33, 15.0);
+    assert_ne!(diagnose(&never_listened).name, "wake-ups-missing");
+}
+
+#[test]
+fn the_row_of_a_missing_worker_or_wake_up_offers_the_key_that_helps() {
+    let with = |worker: WorkerSetup| {
+        after_samples(connected(Setup { worker, ..setup() }), |_, s| abandoned_queue(s))
+    };
+    let available = with(WorkerSetup::Available { handler: "send-mail".into() });
+    assert_shows(&available, (80, 24), &["w start worker\n"]);
+    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["4 workers\n"]);
+    assert_shows(&after_the_trigger_is_dropped(10, 0.1), (80, 24), &["n wake-up\n"]);
 }
 
 #[test]

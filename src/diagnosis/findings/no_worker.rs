@@ -1,6 +1,7 @@
 //! Jobs are due, and nobody works on them.
 
 use super::{Clues, Culprit, Facts, Judged, Since, figures, finding};
+use crate::diagnosis::summary::{Step, Summary};
 use crate::model::{LibraryWorker, Trouble};
 use crate::text::{age, ago, count, counted};
 
@@ -17,7 +18,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::Plain,
+    rows: Rows::By(|_, row| vec![Summary { step: Step::StartWorker, ..row }]),
     leads_to: LeadsTo::Workers,
 }
 

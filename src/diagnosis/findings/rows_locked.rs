@@ -1,6 +1,7 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::summary::offer_to_end;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::ago;
 
@@ -17,7 +18,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
     folds: Folds::Under(|cause| *cause == super::table_locked::FINDING),
-    rows: Rows::Plain,
+    rows: Rows::By(offer_to_end),
     leads_to: LeadsTo::Sessions,
 }
 

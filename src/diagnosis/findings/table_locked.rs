@@ -1,6 +1,7 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::summary::offer_to_end;
 use crate::model::{TableLock, Trouble, locker_name, session_name};
 use crate::text::age;
 
@@ -17,7 +18,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
     folds: Folds::Never,
-    rows: Rows::Plain,
+    rows: Rows::By(offer_to_end),
     leads_to: LeadsTo::Sessions,
 }
 

@@ -1,6 +1,7 @@
 //! Workers are idle although jobs wait, or find most jobs without a wake-up.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::summary::{Step, Summary};
 use crate::model::{BudgetState, WorkerRow};
 use crate::text::{age, percent};
 
@@ -17,7 +18,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::Plain,
+    rows: Rows::By(|_, row| vec![Summary { step: Step::Wake, ..row }]),
     leads_to: LeadsTo::WakeUps,
 }
 
@@ -80,13 +81,16 @@ fn judge_library(facts: Facts<'_>) -> Judged {
     // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
     let is_there =
         sessions.workers > 0 || facts.live_library_workers().is_some_and(|live| !live.is_empty());
-    let was_woken = facts.heard.is_some_and(|heard| heard.was_heard)
-        && facts.usual_pause().is_some_and(|pause| pause <= NOT_WOKEN);
+    let was_woken = facts.heard.and_then(|heard| heard.wait_before_s).is_some_and(|wait| wait <= NOT_WOKEN);
     let listens = sessions.listeners > 0 || is_there && was_woken;
     let is_silent = facts.heard.is_some_and(|heard| heard.is_silent);
     let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
-    let is_idle = facts.at_work() == Some(0) && !facts.is_blocked();
-    if !(listens && is_silent && is_idle && waited >= NOT_POLLED) {
+    let is_idle = facts.at_work() == Some(0);
+    // Each poll empties the queue, and the fault remains.
+    let was_polled = was_woken
+        && facts.heard.is_some_and(|heard| heard.wait_since_s >= NOT_POLLED && facts.oldest() < heard.wait_since_s);
+    let jobs_wait = is_idle && waited >= NOT_POLLED || was_polled;
+    if !(listens && is_silent && jobs_wait) || facts.is_blocked() {
         return Judged::good("no");
     }
     Judged::bad("jobs arrive without a wake-up").because(format!(

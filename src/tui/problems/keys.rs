@@ -3,7 +3,7 @@
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::{Problem, Stage, Step};
 use crate::model::{JobAction, Screen};
-use crate::tui::hints::{is_allowed, is_here, would_help};
+use crate::tui::hints::{can_start_worker, is_allowed, is_here, would_help};
 use crate::tui::paint::Piece;
 use crate::tui::state::aim_of;
 use crate::tui::state::lists::List;
@@ -50,12 +50,32 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
         Step::Look => return Some(look),
         Step::Release => JobAction::Release,
         Step::Retry => JobAction::Retry,
+        Step::EndSession(_) | Step::StartWorker | Step::Wake => {
+            return match remedy(ui, row.summary.step, is_selected) {
+                None if row.summary.stuck.is_some() => Some(look),
+                None => toward_culprit(ui, row),
+                offer => offer,
+            };
+        }
     };
     if !works_here(ui, Action::Job(action)) {
         return Some(look);
     }
     let needs_cursor = ui.app.problem_for(action).is_none_or(|target| target.key() != row.key());
     Some(Offer { needs_cursor, ..Offer::new(Action::Job(action), action.word()) })
+}
+
+/// The key of a step that changes no job, if it works on this queue.
+fn remedy(ui: Ui<'_>, step: Step, is_selected: bool) -> Option<Offer> {
+    let action = match step {
+        Step::EndSession(_) if is_selected => Action::Terminate,
+        // The same key stops a worker that runs.
+        Step::StartWorker if can_start_worker(ui) => Action::Worker,
+        Step::Wake => Action::Wake,
+        _ => return None,
+    };
+    let word = ui.app.keys().binding(action)?.short;
+    works_here(ui, action).then(|| Offer::new(action, word))
 }
 
 /// The key that selects the culprit. Once the cursor is there, the key that the runbook has for it.

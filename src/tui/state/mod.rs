@@ -269,7 +269,7 @@ impl App {
             Scope::Running => self.offers(Scope::Leases) || self.list() == List::Jobs,
             Scope::Failed => matches!(self.list(), List::Types | List::Causes | List::Jobs),
             Scope::OneJob => matches!(self.list(), List::Jobs | List::Leases),
-            Scope::Sessions => self.screen == Screen::Sessions,
+            Scope::Sessions => self.screen == Screen::Sessions || self.session_of_problem().is_some(),
             Scope::WakeUps => self.screen == Screen::WakeUps,
             Scope::Demo => !self.setup.faults.is_empty(),
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::dialogs::start_operation;
 use super::listing::lists::{List, arrange};
 use super::listing::selection::Selection;
+use super::listing::sessions::SessionLine;
 use super::listing::table::Row;
 use super::{App, Screen, culprit, notice};
 use crate::config::keys::Action;
@@ -21,6 +22,15 @@ impl App {
     pub(crate) fn selected_problem(&self) -> Option<&Problem> {
         let key = self.table(List::Problems).selection.key()?;
         self.problem_lines.iter().find(|row| row.key() == *key)
+    }
+
+    /// The session that the problem under the cursor offers to end.
+    pub(super) fn session_of_problem(&self) -> Option<&SessionLine> {
+        if self.list() != List::Problems {
+            return None;
+        }
+        let Step::EndSession(pid) = self.selected_problem()?.summary.step else { return None };
+        self.sessions.iter().find(|line| line.session().is_some_and(|session| session.pid == pid))
     }
 
     /// The row that `action` would change: the selected one if it has such jobs, or else the first that shows this key.

@@ -197,7 +197,7 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
     if let Some(why) = app.connection_refusal() {
         return refuse(app, how.word(), &why, now);
     }
-    let Some(line) = app.selected_session().cloned() else {
+    let Some(line) = app.session_of_problem().or(app.selected_session()).cloned() else {
         return notice(app, "no session is selected", now);
     };
     let Held::Session(session) = line.held.clone() else {
