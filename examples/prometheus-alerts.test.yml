@@ -37,6 +37,22 @@ tests:
               summary: "oban: pgwake can't tell whether work gets done"
               description: Run `pgwake check`. It says why, and names the index if one is missing.
               runbook: pgwake runbook oldest-ready
+  - name: a queue that the role may not read
+    interval: 1m
+    input_series:
+      - series: pgwake_queue_denied{instance="a", queue="oban"}
+        values: "1x20"
+      - series: pgwake_queues_unlisted{instance="a"}
+        values: "0x20"
+    alert_rule_test:
+      - eval_time: 17m
+        alertname: PgwakeQueueUnread
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, queue: oban }
+            exp_annotations:
+              summary: pgwake doesn't read oban
+              description: Run `pgwake check`. Grant what it asks for, or choose the queues with --queue.
+              runbook: docs/many-queues.md
   - name: an exporter that is gone
     interval: 1m
     input_series:

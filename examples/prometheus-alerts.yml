@@ -48,6 +48,15 @@ groups:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: pgwake can't tell whether work gets done"
           description: Run `pgwake check`. It says why, and names the index if one is missing.
           runbook: pgwake runbook oldest-ready
+      - alert: PgwakeQueueUnread
+        expr: pgwake_queue_denied > 0 or pgwake_queues_unlisted > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ with $labels.target }}{{ . }}: {{ end }}pgwake doesn't read {{ or $labels.queue \"all queues\" }}"
+          description: Run `pgwake check`. Grant what it asks for, or choose the queues with --queue.
+          runbook: docs/many-queues.md
       - alert: PgwakeNotListening
         expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1
         for: 5m

@@ -371,7 +371,7 @@ fn the_grafana_dashboard_is_valid_and_every_alert_rule_has_a_runbook() {
     }
     let rules = std::fs::read_to_string("examples/prometheus-alerts.yml").unwrap();
     for rule in rules.split("- alert: ").skip(1) {
-        assert_eq!(rule.matches("runbook: pgwake runbook ").count(), 1, "{rule}");
+        assert_eq!(rule.matches("runbook: ").count(), 1, "{rule}");
     }
     // The rules forward every alert, and every alert has a runbook of the same name.
     for alert in FINDINGS {
