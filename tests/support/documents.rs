@@ -6,7 +6,7 @@ use pgwake::config::Keymap;
 use pgwake::config::keys::Scope;
 use pgwake::export::metrics::FAMILIES;
 use pgwake::model::{Fencing, JobAction, JobState};
-use pgwake::queue::profile::{ActionCase, ActionSql, Compared, Library, Profile, all_builtin};
+use pgwake::queue::profile::{ActionSql, Compared, Library, Profile, all_builtin};
 
 /// The table of keys, with the names that the configuration file uses.
 pub fn keys(keys: &Keymap) -> String {
@@ -40,157 +40,124 @@ pub fn libraries() -> String {
     let libraries: Vec<(&Profile, &Library)> =
         all.iter().filter_map(|p| Some((p, p.library.as_deref()?))).collect();
     let first_new = &all.iter().find(|p| p.is_newly_known).unwrap().name;
-    let mut out = format!(
-        "# Queue libraries\n\n\
-         What pgwake shows and does in the tables of {} queue libraries.\n\n\
-         pgwake finds these tables by itself, in any schema. The library's own workers run the jobs. pgwake shows them, and can \
-         release, retry, give up and run jobs the way the library does it. It never adds jobs. Where no action could be \
-         compared with the library, pgwake only watches. For a table that isn't listed here, see [your own table](profiles.md).\n\n\
-         The profiles from `{first_new}` on in this table are careful about scripts: in a database that also has one of the \
-         others, or pgwake's own queues, commands change their jobs only with `--profile NAME` or `--queue NAME`. \
-         The dashboard and commands that only read see them all.\n\n\
-         | library | `--profile` | tested with | table | a lease ends | wake-ups | late result | release | retry | give up | run now |\n\
-         |---|---|---|---|---|---|---|---|---|---|---|\n",
-        libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect::<BTreeSet<_>>().len()
-    );
+    let mut table = String::new();
+    let mut sections = String::new();
     for (p, l) in &libraries {
-        let channel = match (&p.channel, &l.channels_sql) {
-            (Some(channel), _) => {
-                format!("`{}`", channel.replace("{schema}", "SCHEMA").replace("{*}", "*"))
-            }
-            (None, Some(_)) if l.wake_on.is_some() => "a channel for each queue".to_owned(),
-            (None, Some(_)) => "a computed channel".to_owned(),
-            (None, None) => "—".to_owned(),
-        };
-        out.push_str(&format!(
-            "| [{}](#{}) | `{}` | {} | `{}` | {} | {channel} | {} | {} | {} | {} | {} |\n",
-            title(p, l),
-            l.library.to_lowercase().replace(' ', "-").replace('.', ""),
-            p.name,
-            l.version.as_ref().map_or_else(|| "a copy of its table".to_owned(), |v| format!("version {v}")),
-            p.table,
-            lease_end(l),
-            if l.late_result.is_some() { "see below" } else { late_result(p.fencing) },
-            mark(&l.release),
-            mark(&l.retry),
-            mark(&l.give_up),
-            mark(&l.run_now),
-        ));
-    }
-    out.push_str(
-        "\n* **Tested with**: a version means that the library's own client and workers ran against pgwake (`tests/peers/run`). \
-         The other tables were made from the library's documentation.\n\
-         * **A lease ends**: \"—\" means that the profile names neither a timeout nor heartbeats. The Leases screen shows each lease.\n\
-         * **Late result**: after a release, the old worker may still finish the job while a new one runs it. The column says \
-         what the library does with that result.\n\
-         * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
-         \"read\" means that the statement was only compared with the library's source, and the preview says so. \
-         \"—\" means that the action isn't offered.\n\
-         * **Cancelled jobs** are counted apart from failed ones. They're retried only by id, or with `job retry --all --cancelled`.\n\
-         * **Blocked jobs** wait for something other than time. Run now doesn't start them.\n\
-         * **Wake-ups**: pgwake counts them.\n\
-         * **Indexes**: pgwake runs no slow query on a large table. It [estimates](large-tables.md) what no index \
-         gives. Each section below lists the indexes that make the figures exact.\n",
-    );
-    out.push_str(&evidence_table(&libraries));
-    for (p, l) in &libraries {
-        if title(p, l) != l.library {
+        if newer_release(p, l).is_some() {
             continue;
         }
-        let mut section = format!("\n## {}\n\n{}", l.library, describe_library(p, l));
-        let mut newer = describe_library(p, l);
-        for (old, release) in &libraries {
-            if release.library == l.library && old.name != p.name {
-                let text = describe_library(old, release);
-                section.push_str(&differences(&title(old, release), &text, &newer));
-                newer = text;
-            }
+        table += &table_row(p, l);
+        sections += &format!("\n## {}\n\n{}\n\n", l.library, introduce(p, l));
+        let mut said = notes(p, l);
+        for note in &said {
+            sections += &format!("* {note}\n");
         }
-        out.push_str(&section);
+        for (old, release) in &libraries {
+            if release.library != l.library || old.name == p.name {
+                continue;
+            }
+            let mut differences = notes(old, release);
+            differences.retain(|note| !said.contains(note));
+            sections += &format!("* **`{}`**: {}\n", old.name, differences.join(" "));
+            said.extend(differences);
+        }
     }
-    out + GENERATED
+    format!(
+        "# Queue libraries\n\n\
+         pgwake finds the tables of {} queue libraries by itself, in any schema. It changes jobs the way the library does, and \
+         never adds or runs any. For a table that isn't listed here, see [your own table](profiles.md).\n\n\
+         | library | `--profile` | tested with | release | retry | give up | run now | times of ended jobs | errors | workers |\n\
+         |---|---|---|---|---|---|---|---|---|---|\n\
+         {table}\n\
+         * **Tested with**: a version means that the tests run the library's own client and workers.\n\
+         * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
+         \"read\" means that it was only compared with the library's source. \"—\" isn't offered, and pgwake says why if you try.\n\
+         * **The last three** are evidence for [the verdict](verdict.md). Without the times, pgwake has to watch for a while. \
+         Without a record of workers, it can't prove that one is dead.\n\n\
+         An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
+         of a [large table](large-tables.md) exact. `pgwake profile show NAME` has both, and needs no database.\n\n\
+         Commands change the jobs of `{first_new}`, the rows below it and older releases only with `--profile` or `--queue`, if \
+         the database also has a queue from the rows above, or pgwake's own.\n\n\
+         Below, a *late result* is that of a worker that finishes a job after its release. An older release has a profile of its \
+         own, and its line says how it differs from the next newer one.\n\
+         {sections}{GENERATED}",
+        libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect::<BTreeSet<_>>().len()
+    )
 }
 
-/// The actions, limits and indexes of one profile.
-fn describe_library(p: &Profile, l: &Library) -> String {
-    let mut out = String::new();
-    for action in JobAction::ALL {
-        out.push_str(&describe_action(action.word(), l.action(action)));
+fn table_row(p: &Profile, l: &Library) -> String {
+    let keys = serde_json::to_value(l).unwrap();
+    let keeps_done = !l.sources(JobState::Done).is_empty();
+    let ended = if keys["history"][0]["may_delete"] == true && !keeps_done {
+        "only of failed ones"
+    } else if !keys["history"][0].is_null() || keeps_done && l.job.finished_at.is_some() {
+        "if they're kept"
+    } else {
+        "no"
+    };
+    let workers = if !keys["workers"].is_null() {
+        "yes"
+    } else if keys["rescue"]["heartbeat"] == true {
+        "only those with a job"
+    } else {
+        "no"
+    };
+    format!(
+        "| [{}](#{}) | `{}` | {} | {} | {ended} | {} | {workers} |\n",
+        l.library,
+        l.library.to_lowercase().replace(' ', "-").replace('.', ""),
+        p.name,
+        l.version.as_deref().unwrap_or("a copy of its table"),
+        [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
+        if l.job.error.is_some() { "yes" } else { "no" },
+    )
+}
+
+/// Where a library keeps its jobs, and who frees their leases.
+fn introduce(p: &Profile, l: &Library) -> String {
+    let mut out = if p.table == "*" { "Any table name".to_owned() } else { format!("Table `{}`", p.table) };
+    if let Some(channel) = &p.channel {
+        out += &format!(", channel `{}`", channel.replace("{schema}", "SCHEMA").replace("{*}", "*"));
     }
-    for (state, case, name) in [
-        (JobState::Cancelled, ActionCase::RetryCancelled, "retry a cancelled job"),
-        (JobState::Blocked, ActionCase::GiveUpBlocked, "give up a blocked job"),
-    ] {
-        if !l.sources(state).is_empty() && l.case(case) != l.action(case.action()) {
-            out.push_str(&describe_action(name, l.case(case)));
+    let rescue = &serde_json::to_value(l).unwrap()["rescue"];
+    match (rescue["by"].as_str(), rescue["name"].as_str()) {
+        (Some("claim"), _) => out += ". The next claim takes a job whose lease has ended",
+        (Some("nobody"), _) => out += ". Nothing frees a dead worker's jobs",
+        (_, Some(name)) => {
+            out += &format!(". A dead worker's jobs wait for {}", name.trim_end_matches(','))
         }
+        _ => {}
     }
-    if let Some(version) = &l.source_version {
-        out.push_str(&format!("* The actions were compared with the source of version {version}.\n"));
-    }
-    if let Some(warning) = &l.late_result {
-        out.push_str(&format!("* {warning}\n"));
-    }
+    out + "."
+}
+
+/// A profile's limits. For an older release, also the actions that it has lost.
+fn notes(p: &Profile, l: &Library) -> Vec<String> {
+    let mut notes = l.limits.clone();
     for (state, why) in &l.unknown {
         let always = if l.sources(*state).is_empty() { "" } else { " always" };
-        out.push_str(&format!("* pgwake doesn't{always} show {} jobs: {why}.\n", state.word()));
+        notes.push(format!("pgwake doesn't{always} show {} jobs: {why}.", state.word()));
     }
-    for limit in &l.limits {
-        out.push_str(&format!("* {limit}\n"));
+    if l.release.is_offered() {
+        notes.insert(
+            0,
+            l.late_result.clone().unwrap_or(format!("A late result {}.", late_result(p.fencing))),
+        );
     }
-    if !l.index.is_empty() {
-        let of_sources = l.states.values().flatten().filter_map(|source| source.index.as_ref());
-        let indexes: BTreeSet<&String> = l.index.values().chain(of_sources).collect();
-        out.push_str("\nIndexes for large tables:\n\n```sql\n");
-        for index in indexes {
-            let fill =
-                |text: String, (name, sql): (&String, &String)| text.replace(&format!("{{{name}}}"), sql);
-            let table = match p.table.as_str() {
-                "*" => "TABLE".to_owned(),
-                table if p.has_table_per_queue() => table.to_owned(),
-                table => table.replace('*', "PREFIX"),
-            };
-            let index = l
-                .sql
-                .iter()
-                .fold(index.clone(), fill)
-                .replace("{table}", &table)
-                .replace("{schema}.", "")
-                .replace("{*}", "QUEUE")
-                .replace('*', "QUEUE");
-            out.push_str(&format!("{index};\n"));
+    if let Some(newer) = newer_release(p, l).and_then(|newer| newer.library) {
+        for action in JobAction::ALL {
+            if newer.action(action).is_offered() && !l.action(action).is_offered() {
+                notes.push(format!("It has no \"{}\".", action.word()));
+            }
         }
-        out.push_str("```\n");
     }
-    out
+    notes
 }
 
-/// The lines of an older release's description that the next newer one lacks.
-fn differences(title: &str, older: &str, newer: &str) -> String {
-    let mut list = String::new();
-    for line in older.lines() {
-        if line.is_empty() || newer.lines().any(|known| known == line) {
-            continue;
-        }
-        if line.starts_with("create ") {
-            list.push_str(&format!("* Index: `{line}`\n"));
-        } else if line.trim_start().starts_with('*') {
-            list.push_str(&format!("{line}\n"));
-        }
-    }
-    if list.is_empty() {
-        return list;
-    }
-    format!("\n**{title}**, where it differs from the release above:\n\n{list}")
-}
-
-/// The library's name. For older releases, also the first one that the profile fits.
-fn title(p: &Profile, l: &Library) -> String {
+/// The profile of the same library that this one starts from.
+fn newer_release(p: &Profile, l: &Library) -> Option<Profile> {
     let keys = serde_json::to_value(l).unwrap();
-    match keys["like"].as_str().and_then(|like| p.name.strip_prefix(like)?.strip_prefix('-')) {
-        Some(release) => format!("{} {release}", l.library),
-        None => l.library.clone(),
-    }
+    all_builtin().into_iter().find(|newer| keys["like"] == newer.name.as_str() && newer.name != p.name)
 }
 
 /// The last line of a page that nobody should edit by hand.
@@ -203,76 +170,6 @@ fn mark(action: &ActionSql) -> &'static str {
         (true, Some(Compared::Running)) => "run",
         (true, Some(Compared::Reading)) => "read",
         (true, None) => "not compared",
-    }
-}
-
-/// A list item for an action: its effect and its exceptions, or why it isn't offered.
-fn describe_action(name: &str, action: &ActionSql) -> String {
-    let text = match (&action.effect, &action.refuse) {
-        (_, Some(why)) => format!("not available: {why}."),
-        (Some(effect), None) => effect.clone(),
-        (None, None) => "not available.".to_owned(),
-    };
-    let mut out = format!("* **{}{}**: {text}\n", name[..1].to_uppercase(), &name[1..]);
-    out.extend(action.skip.iter().map(|rule| format!("  * A job is left alone if {}.\n", rule.why)));
-    out
-}
-
-/// What the verdict can know about each library.
-fn evidence_table(libraries: &[(&Profile, &Library)]) -> String {
-    let mut out = "\n## What pgwake can know\n\n\
-         The evidence that each library leaves for [the verdict](verdict.md). Where finished jobs leave none, pgwake has to \
-         watch for a while. Where workers leave none, it can't prove that one is dead. Some of it needs a recent version, a \
-         certain port or a setting; the sections below say which.\n\n\
-         | library | finished jobs | errors | workers | who blocks a job | makes scheduled jobs ready | frees an expired lease |\n\
-         |---|---|---|---|---|---|---|\n"
-        .to_owned();
-    for (p, l) in libraries {
-        let sections = serde_json::to_value(l).unwrap();
-        let has =
-            |name: &str| sections[name].as_array().map_or(!sections[name].is_null(), |all| !all.is_empty());
-        let yes = |is: bool| if is { "yes" } else { "no" };
-        let has_times = !l.sources(JobState::Done).is_empty() && l.job.finished_at.is_some();
-        let may_delete = sections["history"][0]["may_delete"] == true;
-        let finished = if may_delete && l.sources(JobState::Done).is_empty() {
-            "only failed ones"
-        } else {
-            yes(has("history") || has_times)
-        };
-        let in_history = sections["history"].to_string().contains("traceback");
-        let workers = match (has("workers"), sections["rescue"]["heartbeat"] == true) {
-            (true, _) => "yes",
-            (false, true) => "only those with a job",
-            (false, false) => "no",
-        };
-        let rescuer = match sections["rescue"]["by"].as_str() {
-            Some("claim") => "the next claim",
-            Some("nobody") => "nobody",
-            Some(_) => sections["rescue"]["name"].as_str().unwrap_or("maintenance").trim_end_matches(','),
-            None => "unknown",
-        };
-        out.push_str(&format!(
-            "| {} | {} | {} | {workers} | {} | {} | {rescuer} |\n",
-            title(p, l),
-            finished,
-            yes(l.job.error.is_some() || in_history),
-            yes(has("blocked")),
-            sections["mover"]["name"].as_str().unwrap_or("—"),
-        ));
-    }
-    out
-}
-
-/// When a library's leases end, if its profile has a rule for all jobs.
-fn lease_end(l: &Library) -> &'static str {
-    let sections = serde_json::to_value(l).unwrap();
-    let rescue = &sections["rescue"];
-    if rescue["heartbeat"] == true {
-        "when heartbeats stop"
-    } else if !rescue["after"].is_null() {
-        "after a timeout"
-    } else {
-        "—"
     }
 }
 
