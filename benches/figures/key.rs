@@ -74,7 +74,7 @@ pub async fn all(conninfo: &str, db: &tokio_postgres::Client) {
     .await
     .unwrap();
     let mut run = Running::start(&[conninfo]);
-    run.wait("a live screen", |t| t.contains("worker-6") && t.contains("● listening"));
+    run.wait("a live screen", |t| t.contains("worker-0") && t.contains("● listening"));
     say("while the server answers", press_all(&mut run));
     let pids = backends(db).await;
     // Freeze all of the dashboard's backends, so that running and new queries hang.
