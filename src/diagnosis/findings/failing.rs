@@ -98,7 +98,9 @@ fn rows_by_type(facts: Facts<'_>, attempts: &Attempts) -> Vec<Summary> {
 fn began(clues: Clues<'_>) -> Option<Since> {
     let attempts = clues.facts.sample.activity.attempts.current();
     let job_type = match clues.culprits {
-        [Culprit::Type(name), ..] if !name.is_empty() && attempts.and_then(blamed_type).is_some() => Some(name.as_str()),
+        [Culprit::Type(name), ..] if !name.is_empty() && attempts.and_then(blamed_type).is_some() => {
+            Some(name.as_str())
+        }
         _ => None,
     };
     if attempts.is_none_or(|attempts| by_table(clues.facts, attempts).is_none())
@@ -312,7 +314,8 @@ pub(in crate::diagnosis) fn one_type_may_fail(attempts: &Attempts) -> bool {
 fn watched_pile(seen: SeenEnds) -> Option<Watched> {
     let FailingSpell { seconds, ends } = seen.unfinished.filter(|pile| pile.ends.failed >= SHARE_FROM)?;
     let jobs = count(ends.failed);
-    let text = format!("probably every job fails, {jobs} started in the last {} and haven't ended", age(seconds));
+    let text =
+        format!("probably every job fails, {jobs} started in the last {} and haven't ended", age(seconds));
     Some(Watched::new(text, seconds, None))
 }
 

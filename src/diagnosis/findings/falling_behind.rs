@@ -56,7 +56,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let growth = arrived - ended;
     let moves = done > 0.0 && facts.quiet_s().is_none_or(|quiet| quiet < MOVES_WITHIN_S);
     let grows = moves
-        && !facts.trend.has_shrunk && !facts.trend.is_burst
+        && !facts.trend.has_shrunk
+        && !facts.trend.is_burst
         && growth > (SHARE * ended).max(JOBS / Attempts::RATE_SPAN_S);
     if !grows {
         return Judged::good("no");

@@ -56,7 +56,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job probably takes far too long");
     }
-    judged.blaming(Culprit::of_lease(lease)).because(format!("job {} {}{others}", lease.id, describe(lease, run)))
+    judged.blaming(Culprit::of_lease(lease)).because(format!(
+        "job {} {}{others}",
+        lease.id,
+        describe(lease, run)
+    ))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
@@ -73,17 +77,23 @@ pub(in crate::diagnosis) fn describe(lease: &Lease, run: &LongRun) -> String {
         DatedBy::Start => format!("has been locked for {time}{by}"),
         DatedBy::Watching => format!("has been locked for at least {time}{by}"),
         DatedBy::OtherTimes => {
-            format!("may have been locked for {time}{by} (no start is recorded; its other times are a hint)")
+            format!(
+                "may have been locked for {time}{by} (no start is recorded; its other times are a hint)"
+            )
         }
     };
     let kind = if lease.job_type.is_empty() { "a job" } else { &lease.job_type };
     let limit = age(run.limit.seconds);
     let compared = match run.limit.basis {
-        Basis::Heartbeat => return format!("has sent no heartbeat for {time} (limit {limit}), and is still locked{by}"),
+        Basis::Heartbeat => {
+            return format!("has sent no heartbeat for {time} (limit {limit}), and is still locked{by}");
+        }
         Basis::Configured => format!("the limit for {kind} is {limit}"),
         Basis::Timeout => format!("its own timeout is {limit}"),
         Basis::OwnPast { usual_s } => format!("{kind} usually takes up to {}", age(usual_s.max(0.1))),
-        Basis::OtherJobs => format!("other jobs have ended; without a usual time for {kind}, the limit is {limit}"),
+        Basis::OtherJobs => {
+            format!("other jobs have ended; without a usual time for {kind}, the limit is {limit}")
+        }
         Basis::NoPast => format!("without a usual time for {kind}, the limit is {limit}"),
     };
     if run.lacks_heartbeat {

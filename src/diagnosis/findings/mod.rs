@@ -1,5 +1,41 @@
 //! All findings, one file each, with the runbook beside it.
 
+pub(super) mod claim_slow;
+pub(super) mod claims_empty;
+pub(super) mod claims_fail;
+pub(super) mod connection_limit;
+pub(super) mod connections_full;
+pub(super) mod failing;
+pub(super) mod falling_behind;
+pub(super) mod job_repeats;
+pub(super) mod job_runs_long;
+pub(super) mod jobs_blocked;
+pub(super) mod leases_expired;
+pub(super) mod listener_not_reading;
+pub(super) mod listener_transaction;
+pub(super) mod never_claimed;
+pub(super) mod no_worker;
+pub(super) mod nothing_finishes;
+pub(super) mod nothing_starts;
+pub(super) mod notify_lock;
+pub(super) mod notify_queue_fills;
+pub(super) mod notify_queue_grows;
+pub(super) mod numbers_stale;
+pub(super) mod old_snapshot;
+pub(super) mod oldest_ready;
+pub(super) mod read_only;
+pub(super) mod reconnect_slow;
+pub(super) mod rows_locked;
+pub(super) mod scheduled_overdue;
+pub(super) mod table_locked;
+pub(super) mod table_missing;
+pub(super) mod type_waits;
+pub(super) mod unknown_state;
+pub(super) mod wake_ups_missing;
+pub(super) mod worker_gone;
+pub(super) mod worker_stuck;
+pub(super) mod workers_throttled;
+
 use super::culprit::Culprit;
 use super::facts::Facts;
 use super::figures;
@@ -7,52 +43,44 @@ use super::finding::{Finding, Judged, Scope, Verdict, finding};
 use super::since::{Clues, Since};
 pub use notify_lock::describe_notify_lock;
 
-macro_rules! findings {
-    ($($module:ident)*) => {
-        $(pub(super) mod $module;)*
-
-        /// All findings. Problems that stop the queue come before problems that slow it down.
-        pub static FINDINGS: &[Finding] = &[$($module::FINDING),*];
-    };
-}
-
-findings! {
-    table_missing
-    table_locked
-    numbers_stale
-    read_only
-    connection_limit
-    no_worker
-    rows_locked
-    claims_fail
-    notify_queue_fills
-    notify_lock
-    connections_full
-    workers_throttled
-    worker_stuck
-    wake_ups_missing
-    failing
-    job_repeats
-    jobs_blocked
-    worker_gone
-    leases_expired
-    never_claimed
-    scheduled_overdue
-    type_waits
-    nothing_finishes
-    job_runs_long
-    nothing_starts
-    oldest_ready
-    falling_behind
-    claims_empty
-    old_snapshot
-    claim_slow
-    listener_transaction
-    listener_not_reading
-    notify_queue_grows
-    reconnect_slow
-    unknown_state
-}
+/// All findings. Problems that stop the queue come before problems that slow it down.
+pub static FINDINGS: &[Finding] = &[
+    table_missing::FINDING,
+    table_locked::FINDING,
+    numbers_stale::FINDING,
+    read_only::FINDING,
+    connection_limit::FINDING,
+    no_worker::FINDING,
+    rows_locked::FINDING,
+    claims_fail::FINDING,
+    notify_queue_fills::FINDING,
+    notify_lock::FINDING,
+    connections_full::FINDING,
+    workers_throttled::FINDING,
+    worker_stuck::FINDING,
+    wake_ups_missing::FINDING,
+    failing::FINDING,
+    job_repeats::FINDING,
+    jobs_blocked::FINDING,
+    worker_gone::FINDING,
+    leases_expired::FINDING,
+    never_claimed::FINDING,
+    scheduled_overdue::FINDING,
+    type_waits::FINDING,
+    nothing_finishes::FINDING,
+    job_runs_long::FINDING,
+    nothing_starts::FINDING,
+    oldest_ready::FINDING,
+    falling_behind::FINDING,
+    claims_empty::FINDING,
+    old_snapshot::FINDING,
+    claim_slow::FINDING,
+    listener_transaction::FINDING,
+    listener_not_reading::FINDING,
+    notify_queue_grows::FINDING,
+    reconnect_slow::FINDING,
+    unknown_state::FINDING,
+];
 
 /// Whether a finding is the same for all queues of a database, and so is reported once.
 pub fn is_server_wide(finding: &Finding) -> bool {

@@ -115,8 +115,10 @@ fn judge_others(facts: Facts<'_>, figure: &str) -> Judged {
         return Judged::bad(figure).blaming(culprit).because(format!("{} · {last}", facts.waiting()));
     }
     if is_leaderless(facts) {
-        return Judged::bad(figure)
-            .because(format!("{} · there is no leader, which any running worker would become", facts.waiting()));
+        return Judged::bad(figure).because(format!(
+            "{} · there is no leader, which any running worker would become",
+            facts.waiting()
+        ));
     }
     let Some(why) = why_probably(facts) else {
         return Judged::good(

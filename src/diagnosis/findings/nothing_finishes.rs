@@ -63,9 +63,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let mut still = newest.map_or(0.0, |newest| facts.quiet_s().map_or(newest, |quiet| quiet.min(newest)));
     // Where finished jobs leave no trace, others may have come and gone until the oldest waiting job became due.
-if let Some(since) = s.activity.pace.as_ref().and_then(|pace| pace.known_since) && s.vitals.oldest_ready.is_current() {
-still = still.min((s.taken_at - since).as_seconds_f64().max(facts.oldest_free()));
-}
+    if let Some(since) = s.activity.pace.as_ref().and_then(|pace| pace.known_since)
+        && s.vitals.oldest_ready.is_current()
+    {
+        still = still.min((s.taken_at - since).as_seconds_f64().max(facts.oldest_free()));
+    }
     let stands_still =
         done.is_none_or(|done| *done <= 0.0) && still > 0.0 && still >= patience(facts, leases);
     // Workers that poll leave new jobs waiting for a while, however free they are.

@@ -53,7 +53,10 @@ fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLock
     if rows.seen > FEW || !holds_by_lock(facts) {
         return rows.stuck_by();
     }
-    let too_long = rows.by.iter().find(|locker| locker.seconds.is_some_and(|held_s| held_s > facts.lock_limit(held_s)));
+    let too_long = rows
+        .by
+        .iter()
+        .find(|locker| locker.seconds.is_some_and(|held_s| held_s > facts.lock_limit(held_s)));
     rows.stuck_by().or(too_long)
 }
 

@@ -62,7 +62,8 @@ fn judge(facts: Facts<'_>) -> Judged {
 /// No type gets done, and the workers don't say what they serve.
 fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
     let Some(why) = why_probably_unserved(facts) else { return Judged::good("none") };
-    let named: Vec<&str> = types.iter().map(|of| of.job_type.as_str()).filter(|name| !name.is_empty()).collect();
+    let named: Vec<&str> =
+        types.iter().map(|of| of.job_type.as_str()).filter(|name| !name.is_empty()).collect();
     let what = match named.as_slice() {
         [] => facts.sample.queue.clone(),
         [only] => (*only).to_owned(),
@@ -84,8 +85,13 @@ fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
             && worker.silent_s(facts.sample.taken_at) < still.seconds
             && facts.ready_types().any(|of| worker.serves(&of.job_type))
     };
-    let is_on_record = facts.live_library_workers().is_some_and(|live| live.is_empty() || live.iter().any(says_it_serves));
-    if !still.is_proven || is_on_record || !facts.reports_no_workers() || facts.at_work().is_some_and(|jobs| jobs > 0) {
+    let is_on_record =
+        facts.live_library_workers().is_some_and(|live| live.is_empty() || live.iter().any(says_it_serves));
+    if !still.is_proven
+        || is_on_record
+        || !facts.reports_no_workers()
+        || facts.at_work().is_some_and(|jobs| jobs > 0)
+    {
         return None;
     }
     let causes = FINDINGS.iter().filter(|finding| finding.stops_claims == StopsClaims::Cause);
@@ -102,7 +108,10 @@ fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
         return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
     }
     if sessions.ended.is_some_and(|ended| ended.has_successor) {
-        return Some(format!("no job has started for {}, since new sessions replaced others", age(still.seconds)));
+        return Some(format!(
+            "no job has started for {}, since new sessions replaced others",
+            age(still.seconds)
+        ));
     }
     None
 }
@@ -219,10 +228,15 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
 
 fn longest_wait(facts: Facts<'_>, job_type: &str) -> Option<f64> {
     let activity = &facts.sample.activity;
-    let recorded = activity.attempts.current().and_then(|attempts| attempts.of_type(job_type)?.longest_wait_s);
+    let recorded =
+        activity.attempts.current().and_then(|attempts| attempts.of_type(job_type)?.longest_wait_s);
     // What pgwake saw may be of any type. A wait beyond the limit was an incident, and teaches nothing.
     let usual = facts.shortest_patience(Some(job_type))..=facts.wait_limit(Some(job_type));
-    let seen = activity.pace.as_ref().and_then(|pace| pace.longest_overtaken_s).filter(|wait| usual.contains(wait));
+    let seen = activity
+        .pace
+        .as_ref()
+        .and_then(|pace| pace.longest_overtaken_s)
+        .filter(|wait| usual.contains(wait));
     recorded.into_iter().chain(seen).max_by(f64::total_cmp)
 }
 

@@ -88,7 +88,9 @@ fn judge_library(facts: Facts<'_>) -> Judged {
     let is_idle = facts.at_work() == Some(0);
     // Each poll empties the queue, and the fault remains.
     let was_polled = was_woken
-        && facts.heard.is_some_and(|heard| heard.wait_since_s >= NOT_POLLED && facts.oldest() < heard.wait_since_s);
+        && facts
+            .heard
+            .is_some_and(|heard| heard.wait_since_s >= NOT_POLLED && facts.oldest() < heard.wait_since_s);
     let jobs_wait = is_idle && waited >= NOT_POLLED || was_polled;
     if !(listens && is_silent && jobs_wait) || facts.is_blocked() {
         return Judged::good("no");

@@ -31,7 +31,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
     let follows_heartbeat = s.ways.leases_follow_heartbeats();
     let orphans = find_orphans(facts, leases);
-    if orphans.is_empty() && !s.workers.is_current() && !s.library_workers.is_current() && !follows_heartbeat {
+    if orphans.is_empty()
+        && !s.workers.is_current()
+        && !s.library_workers.is_current()
+        && !follows_heartbeat
+    {
         return Judged::unread(&s.workers);
     }
     let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
