@@ -168,6 +168,9 @@ pub struct Preview {
     pub typed_confirmation: Option<(String, String)>,
     /// Why the operation isn't possible. `None` if it is.
     pub refusal: Option<String>,
+    /// The refusal comes from a time limit, so another try may work.
+    #[serde(skip)]
+    pub may_try_again: bool,
     #[serde(skip)]
     pub jobs: Vec<ShownJob>,
     /// Jobs that match but aren't part of the operation, such as `2 cancelled jobs left alone`. The outcome repeats it.
@@ -186,6 +189,7 @@ impl Preview {
             sql: String::new(),
             typed_confirmation: None,
             refusal: None,
+            may_try_again: false,
             jobs: Vec::new(),
             left_out: None,
         }

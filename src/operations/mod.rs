@@ -5,6 +5,7 @@ mod audit;
 mod batches;
 mod careful_retry;
 mod caveats;
+mod failed_preview;
 mod jobs;
 mod pauses;
 mod sessions;
@@ -23,6 +24,7 @@ use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
 use crate::text::clean;
 pub use audit::{audit_path, operator_name, write_audit};
+pub(crate) use failed_preview::failed_preview;
 pub use sessions::preview_end;
 
 /// Stops an operation on many jobs after the current batch.

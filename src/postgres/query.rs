@@ -1,5 +1,7 @@
 //! Runs one statement with parameters, behind its guard and in as few round trips as possible.
 
+use std::time::Duration;
+
 use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::join;
@@ -11,6 +13,9 @@ use super::error::{Error, sqlstate};
 use super::owner_check::Guard;
 use super::{DEADLINE, Param, Session};
 use crate::model::ErrorDetails;
+
+/// Time limit of a long read that a person waits for.
+const PATIENCE: Duration = Duration::from_secs(60);
 
 impl Session {
     /// Runs one statement. It's unnamed (unless `plan_once` is in effect), so it works behind poolers. Fails if the
@@ -34,13 +39,26 @@ impl Session {
         first_row(self.query(sql, params).await?)
     }
 
+    /// Runs a read that may return many rows, and that a person waits for. The server's time limit includes sending the
+    /// rows, so a slow link or a busy client uses it up, too. A guest keeps its usual limit, because it holds up its host.
+    pub(crate) async fn query_patiently(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        if self.is_guest() {
+            return self.query(sql, params).await;
+        }
+        let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
+        let guard = Box::pin(self.approve(sql, &types)).await?;
+        let setup = format!("{}set local statement_timeout = {}; ", guard.to_sql(), PATIENCE.as_millis());
+        let run = self.run_in_transaction(&setup, None, sql, None, params);
+        Box::pin(self.within(PATIENCE + DEADLINE, run)).await
+    }
+
     /// Runs a statement at once, without the check of owners. It must name nothing outside `pg_catalog`, and no part of
     /// its text may come from a profile or a database.
     pub(crate) async fn query_catalog(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
         let plan = self.known_plan(sql);
         let guard = Guard::default();
         let run = self.run_guarded(&guard, sql, plan.as_ref(), params);
-        Box::pin(self.within_deadline(async { join!(biased; run, self.plan(sql, params)).0 })).await
+        Box::pin(self.within(DEADLINE, async { join!(biased; run, self.plan(sql, params)).0 })).await
     }
 
     pub(crate) async fn query_catalog_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
@@ -54,8 +72,8 @@ impl Session {
         }
         // Preparing runs nothing, so it needn't wait for the approval.
         let (guard, plan) =
-            join!(biased; self.approve(sql, &types), self.within_deadline(self.plan(sql, params)));
-        self.within_deadline(self.run_guarded(&guard?, sql, plan?.as_ref(), params)).await
+            join!(biased; self.approve(sql, &types), self.within(DEADLINE, self.plan(sql, params)));
+        self.within(DEADLINE, self.run_guarded(&guard?, sql, plan?.as_ref(), params)).await
     }
 
     async fn run_guarded(
@@ -82,12 +100,13 @@ impl Session {
         join!(biased; self.run_in_transaction(&as_text, None, sql, plan, params), self.plan(&check, &[])).0
     }
 
-    fn within_deadline<T>(
+    fn within<T>(
         &self,
+        deadline: Duration,
         run: impl Future<Output = Result<T, tokio_postgres::Error>>,
     ) -> impl Future<Output = Result<T, Error>> {
-        timeout(DEADLINE, run)
-            .map(|done| done.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e)))
+        timeout(deadline, run)
+            .map(move |done| done.map_err(|_| Error::Deadline(deadline))?.map_err(|e| self.reason(e)))
     }
 
     /// From now on, prepares each statement once and reuses its plan. Meant for sessions that repeat the same few

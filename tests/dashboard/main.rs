@@ -24,5 +24,6 @@ mod replay;
 mod screen;
 mod shell;
 mod signals;
+mod slow_previews;
 mod terminal;
 mod work;

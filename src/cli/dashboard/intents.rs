@@ -12,8 +12,8 @@ use super::last_action::LastAction;
 use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::demo::Demo;
-use crate::model::{ActionEvent, Ended, Event, Intent, Preview, Sink, TableIntent, WorkerEvent};
-use crate::operations::{Operator, Stopper};
+use crate::model::{ActionEvent, Ended, Event, Intent, Sink, TableIntent, WorkerEvent};
+use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
 use crate::queue::QueueError;
 use crate::queue::profile::Profile;
@@ -135,8 +135,18 @@ impl IntentRunner {
                     intent = next_action.recv() => intent,
                     never = operator.stay_connected() => match never {},
                 };
-                let Some(intent) = intent else { break };
-                carry_out(&mut operator, &last_action, &worker, demo.as_ref(), intent).await;
+                let Some(mut intent) = intent else { break };
+                // A slow preview must hold up neither the next key nor quitting. Its popup is closed by then.
+                loop {
+                    let is_preview = matches!(intent, Intent::Preview(_));
+                    let next = tokio::select! {
+                        biased;
+                        () = carry_out(&mut operator, &last_action, &worker, demo.as_ref(), intent) => break,
+                        next = next_action.recv(), if is_preview => next,
+                    };
+                    let Some(next) = next else { return };
+                    intent = next;
+                }
             }
         };
         let work = async {
@@ -271,10 +281,8 @@ async fn carry_out(
         // Errors name their operation, because another popup may have been opened since.
         Intent::Preview(operation) => {
             operator.set_profiles(worker.parts.profiles.borrow().clone());
-            let preview = operator.preview(operation).await.unwrap_or_else(|e| Preview {
-                refusal: Some(e.to_string()),
-                ..Preview::new(operation.clone(), "", "")
-            });
+            let preview =
+                operator.preview(operation).await.unwrap_or_else(|e| failed_preview(operation, &e));
             sink.emit(Event::Action(ActionEvent::Preview(Box::new(preview))));
         }
         Intent::Run(preview) => {

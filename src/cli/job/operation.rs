@@ -12,7 +12,7 @@ use super::same_ids::SameIds;
 use crate::cli::signals::QuitSignals;
 use crate::cli::{Connect, Failure, Options, Outcome, open_queues, print, print_err, print_warnings};
 use crate::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Which};
-use crate::operations::{Operator, audit_path};
+use crate::operations::{Operator, audit_path, failed_preview};
 use crate::postgres::{Purpose, Session, Slots};
 use crate::queue::{Queue, Reach};
 use crate::text::{clean, count, counted, parse_long_time};
@@ -278,7 +278,7 @@ async fn act(
 ) -> Result<(), Option<String>> {
     let say = |text: String| print(&text).map_err(|e| Some(e.line));
     let preview = tokio::select! {
-        preview = operator.preview(operation) => preview.map_err(|e| e.to_string())?,
+        preview = operator.preview(operation) => preview.map_err(|e| failed_preview(operation, &e).refusal)?,
         _ = signals.next() => return Err(None),
     };
     let warnings = preview.warnings.join(" ");

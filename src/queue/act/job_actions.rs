@@ -293,7 +293,7 @@ async fn find_matching(
     ];
     let (mut jobs, mut more) = (Vec::new(), false);
     for sql in statements.iter().filter(|sql| !sql.is_empty()) {
-        for row in session.query(sql, used_params(sql, &params)).await? {
+        for row in session.query_patiently(sql, used_params(sql, &params)).await? {
             let error = row.text(6)?.unwrap_or_default();
             if row.field(3)? && only.cause.as_ref().is_none_or(|cause| has_cause(&error, cause)) {
                 jobs.push(read_shown_job(&row, JobState::from_word(row.field(5)?))?);

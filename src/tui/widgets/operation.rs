@@ -85,6 +85,9 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
         Phase::Over { ok, text } => {
             let (mark, role) = if *ok { ("✔", Role::Ok) } else { ("▲", Role::Warn) };
             push_wrapped(ui, &mut question, &format!("{mark} {text}"), role, cells);
+            if popup.may_try_again() {
+                keys.insert(0, ("r", "try again"));
+            }
         }
     }
     question.push(key_hints(ui, &keys));

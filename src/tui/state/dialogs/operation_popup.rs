@@ -83,7 +83,16 @@ impl Popup {
         text.parse::<u64>().is_err()
     }
 
+    /// Whether the preview ran into a time limit, so that `r` asks for it again. A second Enter would confirm it unread.
+    pub(in crate::tui) fn may_try_again(&self) -> bool {
+        self.preview.as_ref().is_some_and(|preview| preview.may_try_again)
+    }
+
     pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
+        if key == Key::Char('r') && self.may_try_again() {
+            *self = Self::new(self.operation.clone(), None);
+            return Outcome::Send(Intent::Preview(self.operation.clone()));
+        }
         if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {
             self.typed += &rest;
             return Outcome::Stay;
