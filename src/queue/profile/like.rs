@@ -16,12 +16,11 @@ use crate::text::did_you_mean;
 const MERGED: &[&str] = &["sql", "job", "states", "lease", "unknown", "index", "partner"];
 
 /// Reads a library's profile, with everything that it takes from a built-in one.
-pub(super) fn read_library(text: &str) -> Result<Library, Error> {
-    Library::deserialize(Deserializer::from(expand(text)?))
+pub(super) fn read_library(keys: Spanned<DeTable<'_>>) -> Result<Library, Error> {
+    Library::deserialize(Deserializer::from(expand(keys)?))
 }
 
-fn expand(text: &str) -> Result<Spanned<DeTable<'_>>, Error> {
-    let mut own = DeTable::parse(text)?;
+fn expand(mut own: Spanned<DeTable<'_>>) -> Result<Spanned<DeTable<'_>>, Error> {
     let without = own.get_mut().remove("without");
     let Some(like) = own.get_ref().get("like") else {
         return match without {
@@ -29,7 +28,7 @@ fn expand(text: &str) -> Result<Spanned<DeTable<'_>>, Error> {
             None => Ok(own),
         };
     };
-    let mut merged = expand(builtin_text(like.get_ref())?)?.into_inner();
+    let mut merged = expand(DeTable::parse(builtin_text(like.get_ref())?)?)?.into_inner();
     if !merged.contains_key("library") {
         return Err(Error::custom("like: must name the profile of a library; copy any other profile"));
     }

@@ -3,6 +3,9 @@
 use std::mem::take;
 use std::path::Path;
 
+use serde::Deserialize;
+use toml::de::{DeTable, DeValue, Deserializer};
+
 use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
     AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, builtin,
@@ -31,10 +34,11 @@ impl Profile {
             let message: Vec<String> = message.splitn(MOST_KEYS, ", `").map(clean).collect();
             fail(format!("{place}{}{}", message.join(", `"), nearest(e.message())))
         };
-        let profile: Self = if text.parse::<toml::Table>().is_ok_and(|keys| is_in_sql(&keys)) {
-            super::like::read_library(text).map_err(unreadable)?.into_profile().map_err(fail)?
+        let keys = DeTable::parse(text).map_err(unreadable)?;
+        let profile: Self = if is_in_sql(keys.get_ref()) {
+            super::like::read_library(keys).map_err(unreadable)?.into_profile().map_err(fail)?
         } else {
-            let layout = toml::from_str::<Layout>(text).map_err(unreadable)?;
+            let layout = Layout::deserialize(Deserializer::from(keys)).map_err(unreadable)?;
             layout.problem().map_or(Ok(()), |problem| Err(fail(problem)))?;
             layout.into_profile()
         };
@@ -140,14 +144,26 @@ impl Profile {
 }
 
 /// Whether a profile has the form that describes its table in SQL.
-fn is_in_sql(keys: &toml::Table) -> bool {
-    let ready = keys.get("states").and_then(|states| states.get("ready"));
-    let is_condition = |ready: &toml::Value| {
-        let text = ready.as_str().map_or_else(|| ready.to_string(), str::to_lowercase);
-        text.contains(['=', '<', '>', '(']) || text.contains(" is ") || text.starts_with("not ")
-    };
+fn is_in_sql(keys: &DeTable<'_>) -> bool {
+    let ready = keys.get("states").and_then(|states| states.get_ref().get("ready"));
     ["library", "job", "lease", "like"].iter().any(|key| keys.contains_key(*key))
-        || !keys.contains_key("columns") && ready.is_some_and(is_condition)
+        || !keys.contains_key("columns") && ready.is_some_and(|ready| is_condition(ready.get_ref()))
+}
+
+/// Whether the value of a state is SQL, and not a word or a list of words.
+fn is_condition(value: &DeValue<'_>) -> bool {
+    let has_operator = |text: &str| text.contains(['=', '<', '>', '(']) || text.contains(" is ");
+    match value {
+        DeValue::String(text) => {
+            let text = text.to_lowercase();
+            has_operator(&text) || text.starts_with("not ")
+        }
+        // In a list, "not started" is a word.
+        DeValue::Array(items) => items
+            .iter()
+            .any(|item| item.get_ref().is_table() || item.get_ref().as_str().is_some_and(has_operator)),
+        other => other.is_table(),
+    }
 }
 
 /// Schema and table. Without a schema of its own, the table may be written as `schema.table`.

@@ -42,17 +42,24 @@ pub(in crate::queue) struct Rows<'a> {
 
 /// Indents all lines but the first. Line breaks in quoted names and literals are left alone.
 pub(in crate::queue) fn nested(sql: &str, spaces: usize) -> String {
-    let (mut out, mut quote) = (String::new(), None);
-    for c in sql.trim_end().chars() {
-        out.push(c);
-        match (c, quote) {
-            ('\n', None) => out.extend(std::iter::repeat_n(' ', spaces)),
-            ('\'' | '"', None) => quote = Some(c),
-            (_, Some(open)) if c == open => quote = None,
+    let sql = sql.trim_end();
+    let indent = " ".repeat(spaces);
+    let mut out = String::new();
+    let mut quote = None;
+    let mut line_start = 0;
+    for (at, byte) in sql.as_bytes().iter().enumerate() {
+        match (*byte, quote) {
+            (b'\n', None) => {
+                out += &sql[line_start..=at];
+                out += &indent;
+                line_start = at + 1;
+            }
+            (b'\'' | b'"', None) => quote = Some(*byte),
+            (_, Some(open)) if *byte == open => quote = None,
             _ => {}
         }
     }
-    out
+    out + &sql[line_start..]
 }
 
 pub(in crate::queue) const PICK: Params =
