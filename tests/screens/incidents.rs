@@ -5,8 +5,8 @@ use pgwake::diagnosis::{Level, Tracker};
 use pgwake::model::Event;
 use pgwake::recording;
 
-/// The names of the headlines that warn, in their order and without repeats.
-fn warnings(name: &str) -> Vec<&'static str> {
+/// The names of the headlines from the first that warns, in their order and without repeats.
+fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
     let path = format!("{}/tests/screens/incidents/{name}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let recorded = recording::read(std::fs::read(path).unwrap().as_slice()).unwrap();
     let mut tracker = Tracker::new(Thresholds::default(), 30.0);
@@ -22,8 +22,8 @@ fn warnings(name: &str) -> Vec<&'static str> {
         }
     }
     assert!(headlines.len() > 15, "{name} has only {} samples", headlines.len());
-    let warn = headlines.iter().filter(|headline| headline.level >= Level::Warn);
-    let mut names: Vec<_> = warn.map(|headline| headline.name).collect();
+    let later = headlines.iter().skip_while(|headline| headline.level < Level::Warn);
+    let mut names: Vec<_> = later.map(|headline| headline.name).collect();
     names.dedup();
     names
 }
@@ -31,19 +31,20 @@ fn warnings(name: &str) -> Vec<&'static str> {
 #[test]
 fn healthy_workloads_raise_no_warning() {
     for name in ["polls-every-30s.pg-boss", "backlog-drains.graphile-worker"] {
-        assert_eq!(warnings(name), [""; 0], "{name}");
+        assert_eq!(headlines_from_first_warning(name), [""; 0], "{name}");
     }
 }
 
 #[test]
 fn each_fault_is_named() {
-    for (name, finding) in [
-        ("all-jobs-fail.procrastinate", "failing"),
-        ("all-jobs-hang.pgqueuer", "nothing-finishes"),
-        ("key-held-by-hung-job.pg-boss", "jobs-blocked"),
-        ("worker-stopped.pgqueuer", "no-worker"),
+    for (name, findings) in [
+        ("all-jobs-fail.procrastinate", &["failing"][..]),
+        // Both are true of jobs that hang.
+        ("all-jobs-hang.pgqueuer", &["job-runs-long", "nothing-finishes"]),
+        ("key-held-by-hung-job.pg-boss", &["jobs-blocked"]),
+        ("worker-stopped.pgqueuer", &["no-worker"]),
     ] {
-        let warnings = warnings(name);
-        assert_eq!(warnings.last(), Some(&finding), "{name}: {warnings:?}");
+        // No wrong cause comes first, and the queue is never called healthy again.
+        assert_eq!(headlines_from_first_warning(name), findings, "{name}");
     }
 }

@@ -8,6 +8,7 @@ use pgwake::model::{NotifyLock, Reading, Sample};
 fn blocked(t: i64) -> Sample {
     let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(t);
     let mut s = Sample::empty("jobs", at);
+    s.activity.pace = Some(Default::default());
     s.notify_lock = Reading::exact(NotifyLock { holder: Some(7), waiters: 2, ..NotifyLock::default() }, at);
     s
 }

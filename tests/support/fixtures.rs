@@ -51,8 +51,28 @@ fn server_time(seconds: u64) -> DateTime<Utc> {
     now_at(seconds as f64).wall + TimeDelta::seconds(7)
 }
 
-pub fn send(app: &mut App, seconds: f64, event: Event) {
+pub fn send(app: &mut App, seconds: f64, mut event: Event) {
+    if let Event::Sample(sample) = &mut event {
+        note_progress(sample);
+    }
     update(app, Msg::Event(Box::new(event)), now_at(seconds));
+}
+
+/// The pace of a queue that has been watched from the start, and in which nothing was seen to move.
+fn still() -> Pace {
+    Pace { known_since: Some(server_time(0)), ..Pace::default() }
+}
+
+/// Says when work last moved, as the sampler does: when a job ended or a lease began. Keeps a pace that a test has set.
+fn note_progress(s: &mut Sample) {
+    assert!(s.activity.pace.is_some(), "only old recordings have samples without a pace");
+    if s.activity.pace != Some(still()) {
+        return;
+    }
+    let jobs_end = [&s.flow.done, &s.flow.failed].iter().any(|rate| rate.current() > Some(&0.0));
+    let last_start = s.leases.current().into_iter().flatten().filter_map(|lease| lease.since).max();
+    let last_progress = if jobs_end { Some(s.taken_at) } else { last_start };
+    s.activity.pace = Some(Pace { last_progress, ..still() });
 }
 
 pub fn press(app: &mut App, key: Key) -> Vec<Intent> {
@@ -148,6 +168,7 @@ pub fn quiet(second: u64) -> Sample {
     let at = server_time(second);
     let mut s = Sample::empty("jobs", at);
     s.pass = second;
+    s.activity.pace = Some(still());
     let zero = || Reading::exact(0u64, at);
     s.counts = Counts {
         ready: zero(),
@@ -609,6 +630,7 @@ pub fn no_privilege() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
         let mut s = Sample::empty("jobs", server_time(t));
+        s.activity.pace = Some(still());
         fn no<T>() -> Reading<T> {
             Reading::unknown(Trouble::NoPrivilege)
         }
