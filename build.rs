@@ -45,6 +45,7 @@ fn main() {
             .unwrap_or_default(),
     };
     let version = std::env::var("CARGO_PKG_VERSION").unwrap_or_default();
+    println!("cargo:rustc-env=BUILD_PROFILE={}", if debug { "debug" } else { "release" });
     println!("cargo:rustc-env=BUILD_COMMIT={}", sources.commit);
     println!("cargo:rustc-env=BUILD_VERSION={}", version_text(&version, &sources, debug));
 }

@@ -45,7 +45,12 @@ impl Page {
     fn put_of(&mut self, is_of_server: bool, name: &str, labels: &[&str], value: Option<f64>) {
         let Some(value) = value else { return };
         let Some(family) = family(name).filter(|f| f.labels.len() == labels.len()) else {
-            debug_assert!(false, "{name} is not in the table with {} labels", labels.len());
+            assert_ne!(
+                env!("BUILD_PROFILE"),
+                "debug",
+                "{name} is not in the table with {} labels",
+                labels.len()
+            );
             return;
         };
         let place = match &self.source {
