@@ -13,6 +13,20 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable
       - run: .ci/run
+  packages:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: .ci/package --debug && .ci/try-packages
+  statements:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: tests/versions/run --sql 15 19
   workflows:
     runs-on: ubuntu-latest
     steps:

@@ -20,6 +20,15 @@ jobs:
       - run: rustup update stable && ./setup --ci
       - run: tests/versions/run ${{ matrix.major }}
 
+  thorough:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: PGWAKE_THOROUGH=1 cargo test --locked
+      - run: target/debug/pgwake drill all
+
   newest-libraries:
     runs-on: ubuntu-latest
     timeout-minutes: 120

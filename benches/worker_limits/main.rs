@@ -21,13 +21,31 @@ struct Run {
     figures: String,
 }
 
+fn live_tests() -> Command {
+    let mut command = Command::new(env!("CARGO"));
+    command.args(["test", "--locked", "--test", "live", "--"]).current_dir(env!("CARGO_MANIFEST_DIR"));
+    command
+}
+
+fn names_of_tests(scenario: &Scenario) -> Vec<String> {
+    let listed = live_tests().args(["--list", scenario.tests]).output().expect("cargo");
+    let folder = format!("{}::", scenario.folder);
+    let mut names = Vec::new();
+    for line in String::from_utf8_lossy(&listed.stdout).lines() {
+        if line.starts_with(&folder) {
+            names.extend(line.strip_suffix(": test").map(str::to_owned));
+        }
+    }
+    assert!(!names.is_empty(), "no test in {folder} has {:?} in its name: {listed:?}", scenario.tests);
+    names
+}
+
 impl Run {
     fn start(scenario: &Scenario) -> Self {
         let file = tempfile::NamedTempFile::new().expect("a temporary file");
-        let ran = Command::new(env!("CARGO"))
-            .args(["test", "--locked", "--test", scenario.folder, "--", scenario.tests])
-            .args(["--test-threads", "1"])
-            .current_dir(env!("CARGO_MANIFEST_DIR"))
+        let ran = live_tests()
+            .args(["--test-threads", "1", "--exact"])
+            .args(names_of_tests(scenario))
             .env("PGWAKE_FIGURES", file.path())
             .output()
             .expect("cargo");

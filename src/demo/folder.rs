@@ -1,6 +1,5 @@
 //! The private folder of a throwaway server.
 
-use std::env;
 use std::fs::{self, File};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
@@ -30,9 +29,9 @@ pub(super) struct Folder {
 
 impl Folder {
     /// Creates the folder, starts its reaper, and gives it to the user who will run the server.
-    pub(super) fn new() -> Result<Self, ServerError> {
+    pub(super) fn new(parent: &Path) -> Result<Self, ServerError> {
         let user = User::instead_of_root()?;
-        let base = choose_base(&env::temp_dir(), user.is_some());
+        let base = choose_base(parent, user.is_some());
         let failed = |source| ServerError::Folder { base: base.clone(), source };
         let created = tempfile::Builder::new().prefix("pgwake-").tempdir_in(&base).map_err(failed)?;
         let (path, sockets) = (created.path(), created.path().join("sock"));

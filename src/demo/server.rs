@@ -49,6 +49,8 @@ pub struct Options {
     /// Folder of a stopped server whose data is copied instead of running `initdb`. Add a `standby.signal` file and
     /// `primary_conninfo` to make the copy a standby. Manual: "Setting Up a Standby Server".
     pub copy_of: Option<PathBuf>,
+    /// Where the server's folder is created. If `None`, in the folder for temporary files.
+    pub parent: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +77,7 @@ impl Server {
     /// Creates a cluster and starts the server. Returns when it accepts connections.
     pub fn start(options: Options) -> Result<Self, ServerError> {
         let binaries = Binaries::find(options.pg_bin.as_deref())?;
-        let folder = Folder::new()?;
+        let folder = Folder::new(&options.parent.unwrap_or_else(std::env::temp_dir))?;
         match &options.copy_of {
             Some(other) => copy_data(&other.join("data"), &folder)?,
             None => initdb(&binaries, &folder, options.password.as_deref())?,

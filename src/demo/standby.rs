@@ -30,6 +30,7 @@ impl Standby {
             settings: settings.map(|(name, value)| (name.to_owned(), value)).to_vec(),
             files: vec![("standby.signal".to_owned(), Vec::new())],
             copy_of: Some(primary.folder().to_owned()),
+            parent: primary.folder().parent().map(ToOwned::to_owned),
             ..Options::default()
         };
         primary.stop_only(Halt::Fast)?;

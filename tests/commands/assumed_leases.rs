@@ -1,6 +1,6 @@
 //! Leases whose end is a setting of the application, which the database doesn't hold.
 
-use crate::library_scene::Scene;
+use super::library_scene::Scene;
 use crate::program::{self, Ran};
 use crate::support::library::fixture;
 

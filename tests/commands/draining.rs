@@ -9,7 +9,7 @@ use pgwake::queue::profile::Profile;
 use pgwake::queue::{ClaimRequest, Job};
 use pgwake::worker::{self, Handler, HandlerError, Setup, Stop};
 
-use crate::own_table::Own;
+use super::own_table::Own;
 use crate::program::{self, Ran};
 use crate::support::queue::{LONG, conninfo, open_profile, session};
 use crate::support::{DEADLINE, wait_until};

@@ -1,6 +1,6 @@
 //! What the commands do with a table that pgwake has only guessed, and what they say if there's none.
 
-use crate::own_table::{MAILS, Own, counts};
+use super::own_table::{MAILS, Own, counts};
 use crate::program;
 use crate::support::queue::migrated;
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::session_count::SessionCount;
 use crate::fleets::{Config, STUCK, nowhere, own_server, silent, stuck};
 use crate::program::{Ran, run};
 use crate::support::queue::migrated;
@@ -110,18 +111,16 @@ async fn a_server_gets_at_most_four_sessions_and_no_password_is_printed() {
     let names: Vec<String> = (0..9).map(|n| format!("t{n}")).collect();
     let server = own_server(&names.iter().map(String::as_str).collect::<Vec<_>>()).await;
     let admin = support::connect(&server.conninfo("postgres")).await;
-    // A fifth session would be refused.
-    let role = "create role watcher login connection limit 4 in role pg_read_all_data, pg_monitor";
+    let role = "create role watcher login in role pg_read_all_data, pg_monitor";
     admin.batch_execute(role).await.unwrap();
-    let all = format!("{} user=watcher", server.conninfo("postgres"));
+    let sessions = SessionCount::before(&server);
+    let all = sessions.conninfo("watcher");
     let wrong = tcp_conninfo(&server, "t0").replace(PASSWORD.as_str(), "mistyped-secret");
     let config = Config::of(&[("all", &all, "each_database = true"), ("wrong", &wrong, "")]);
     let ran = run(&["status", "--fleet", "--json"], &config.env(), "");
-    let unwell: Vec<String> =
-        rows(&ran).into_iter().filter(|row| row.starts_with("wrong") || row.contains("too many")).collect();
+    let unwell: Vec<String> = rows(&ran).into_iter().filter(|row| row.starts_with("wrong")).collect();
     assert_eq!(unwell, ["wrong: wrong password"]);
-    let log = std::fs::read_to_string(server.folder().join("log")).unwrap();
-    assert!(!log.contains("too many connections"), "{log}");
+    assert!((1..=4).contains(&sessions.most()), "{} sessions", sessions.most());
     assert_eq!(rows(&ran).iter().filter(|row| row.contains(" / jobs: ")).count(), 9);
     assert!(!format!("{ran:?}").contains("mistyped-secret"));
 }

@@ -1,6 +1,6 @@
 //! `status` recognizes queues in tables that it has never seen, and each number is right or unknown.
 
-use crate::own_table::{MAILS, Own, counts, waits_ten_minutes};
+use super::own_table::{MAILS, Own, counts, waits_ten_minutes};
 use crate::support::{DEADLINE, wait_until};
 
 async fn assert_read(sql: &str, expected: &str) -> serde_json::Value {

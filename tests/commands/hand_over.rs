@@ -2,8 +2,8 @@
 
 use chrono::{DateTime, Utc};
 
-use crate::library_scene::Scene;
-use crate::own_table::{MAILS, Own};
+use super::library_scene::Scene;
+use super::own_table::{MAILS, Own};
 use crate::support::library::fixture;
 use crate::support::queue::{ask, migrated, run as sql};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::own_table::Own;
+use super::own_table::Own;
 use crate::program::run;
 use crate::support::queue::migrated;
 

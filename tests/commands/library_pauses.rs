@@ -1,6 +1,6 @@
 //! Pauses that were made in a library, and what a resume says after a long pause.
 
-use crate::library_scene::Scene;
+use super::library_scene::Scene;
 use crate::program;
 use crate::support::library::fixture;
 use crate::support::queue::{ask, migrated, run as sql};
@@ -9,7 +9,7 @@ impl Scene {
     /// Asserts the number of ready jobs, and the names of the pauses.
     #[track_caller]
     fn assert_ready(&self, jobs: u64, paused: &[&str]) {
-        let status = self.status();
+        let status = self.figures();
         let pauses = status["pauses"].as_array().unwrap_or_else(|| panic!("{status:#}"));
         let names: Vec<&str> = pauses.iter().map(|pause| pause["job_type"].as_str().unwrap()).collect();
         assert_eq!((status["ready"]["value"].as_u64(), &names[..]), (Some(jobs), paused), "{status:#}");
@@ -67,7 +67,7 @@ async fn jobs_with_a_label_paused_in_good_job_are_blocked() {
     let scene = good_job(r#"{"labels": ["nightly"]}"#).await;
     sql(&scene.client, "update good_jobs set labels = '{big,nightly}' where job_class = 'MailJob'").await;
     scene.assert_ready(2, &[]);
-    assert_eq!(scene.status()["blocked"]["value"], 3);
+    assert_eq!(scene.figures()["blocked"]["value"], 3);
     let why = scene.run(&["job", "00000000-0000-4000-8000-000000000001"]).out;
     assert!(why.contains("pause") && why.contains("nightly"), "{why}");
 }
@@ -137,7 +137,7 @@ async fn pg_boss_queues_are_paused_where_the_version_has_pauses() {
         insert into pgboss.queue values ('mail'), ('mail/bulk');
         insert into pgboss.job (name) values ('mail'), ('mail'), ('mail/bulk')";
     let scene = Scene::new(tables, "").await;
-    assert_eq!(scene.status()["ready"]["value"], 3);
+    assert_eq!(scene.figures()["ready"]["value"], 3);
     assert_eq!(scene.run(&["job", "pause", "mail", "--yes"]).code, 1);
 
     sql(&scene.client, "alter table pgboss.queue add paused_on timestamptz").await;

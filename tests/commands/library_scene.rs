@@ -5,7 +5,7 @@ use tokio_postgres::Client;
 
 use crate::program::{self, Ran};
 use crate::support::queue::run as sql;
-use crate::support::{Db, database};
+use crate::support::{Db, database, one_sample};
 
 pub struct Scene {
     pub db: Db,
@@ -27,6 +27,10 @@ impl Scene {
 
     pub fn run(&self, args: &[&str]) -> Ran {
         program::run(&[args, &["-d", self.db.conninfo()]].concat(), &[], "")
+    }
+
+    pub fn figures(&self) -> Value {
+        one_sample::figures(&self.db)
     }
 
     /// The first queue of `status --json`.

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use crate::library_scene::Scene;
+use super::library_scene::Scene;
 use crate::program;
 use crate::support::database_on;
 use crate::support::library::fixture;

@@ -1,6 +1,6 @@
 //! Profiles that people write for their own tables: the shortest ones, their mistakes, and their actions.
 
-use crate::own_table::{MAILS, Own, counts};
+use super::own_table::{MAILS, Own, counts};
 
 const DOCUMENT: &str = include_str!("../../docs/profiles.md");
 

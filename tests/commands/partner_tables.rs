@@ -1,6 +1,6 @@
 //! Laravel's job table and its table of failed jobs are named independently.
 
-use crate::library_scene::Scene;
+use super::library_scene::Scene;
 use crate::program::Ran;
 use crate::support::library::fixture;
 

@@ -6,8 +6,8 @@ use pgwake::demo::Server;
 use pgwake::model::Trouble;
 use pgwake::postgres::Purpose;
 
+use super::own_table::Own;
 use crate::fleets::Config;
-use crate::own_table::Own;
 use crate::program::Screen;
 use crate::support::library::fixture;
 use crate::support::queue::session_for;

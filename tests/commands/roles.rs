@@ -1,7 +1,7 @@
 //! The watcher and operator roles: each has all the privileges it needs, and no others.
 
 use crate::program::run as pgwake;
-use crate::support::queue::{ask, conninfo, migrated, number, refusal, run};
+use crate::support::queue::{ask, migrated, number, patient, refusal, run};
 use crate::support::{backend_pid, connect};
 use pgwake::queue::ROLES;
 use pgwake::queue::profile::builtin;
@@ -44,7 +44,7 @@ async fn the_watcher_can_only_read_and_the_operator_can_only_repair_jobs() {
     // The watcher can read every figure of the queues.
     let setup = Setup {
         profiles: ["jobs", "outbox"].map(|name| builtin(name).unwrap().unwrap()).to_vec(),
-        ..Setup::new(conninfo(&as_role("alice")))
+        ..patient(&as_role("alice"))
     };
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     for s in sampler.sample().await.unwrap() {

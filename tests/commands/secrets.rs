@@ -1,5 +1,6 @@
 //! Passwords typed in the wrong place are never printed, or sent to a server as some other parameter.
 
+use crate::effort::effort;
 use crate::program;
 use crate::support;
 use std::ffi::OsString;
@@ -208,7 +209,7 @@ fn outcome(args: &[String]) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 4000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(1000, 4000), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn no_mistyped_command_line_shows_its_password(

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::library_scene::Scene;
+use super::library_scene::Scene;
 use crate::program;
 use crate::support::library::fixture;
 use crate::support::queue::{ask, migrated, run as sql};
@@ -19,16 +19,16 @@ fn oldest_s(status: &Value) -> f64 {
 async fn a_job_that_is_available_early_has_no_negative_age() {
     let early =
         "delete from JOBS where id <> 1; update JOBS set scheduled_at = now() + interval '10 minutes'";
-    let river = Scene::new(fixture("river"), &early.replace("JOBS", "river_job")).await.status();
+    let river = Scene::new(fixture("river"), &early.replace("JOBS", "river_job")).await.figures();
     assert_eq!([&river["ready"]["value"], &river["scheduled"]["value"]], [0, 1]);
-    let oban = Scene::new(fixture("oban"), &early.replace("JOBS", "oban_jobs")).await.status();
+    let oban = Scene::new(fixture("oban"), &early.replace("JOBS", "oban_jobs")).await.figures();
     assert_eq!(oldest_s(&oban), 0.0);
 }
 
 #[tokio::test]
 async fn a_chancy_job_has_not_waited_for_longer_than_it_exists() {
     let declared = "update chancy_jobs set scheduled_at = now() - interval '2 days', created_at = now() - interval '1 h'";
-    let waited = oldest_s(&Scene::new(fixture("chancy"), declared).await.status());
+    let waited = oldest_s(&Scene::new(fixture("chancy"), declared).await.figures());
     assert!((3600.0..7200.0).contains(&waited), "{waited}");
 }
 
@@ -128,7 +128,7 @@ async fn awa_is_unknown_once_its_jobs_are_in_the_queue_storage() {
     let empty = "truncate awa.jobs_hot, awa.scheduled_jobs;
          create table awa.storage_transition_state as select 'canonical' as current_engine";
     let scene = Scene::new(fixture("awa"), empty).await;
-    assert_eq!(scene.status()["ready"]["value"], 0);
+    assert_eq!(scene.figures()["ready"]["value"], 0);
     sql(&scene.client, "update awa.storage_transition_state set current_engine = 'queue_storage'").await;
     let ran = scene.run(&["check", "--timeout", "60s"]);
     assert!(ran.code == 3 && ran.out.contains("queue storage"), "{ran:?}");
@@ -151,7 +151,7 @@ async fn sqlxmq_is_read_although_its_index_needs_the_search_path() {
          as 'select id is not null and id <> uuid_nil()'"#;
     let tables = include_str!("../sizes/tables/sqlxmq.sql");
     let scene = Scene::new(tables, as_installed).await;
-    assert_eq!(scene.status()["ready"]["value"], 3);
+    assert_eq!(scene.figures()["ready"]["value"], 3);
 
     // Another function might call anything in that schema.
     let altered =

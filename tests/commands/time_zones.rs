@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio_postgres::Client;
 
-use crate::own_table::Own;
+use super::own_table::Own;
 use crate::program::{self, Ran};
 
 const LIBRARIES: [&str; 7] =

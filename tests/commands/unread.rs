@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
+use super::own_table::Own;
 use crate::fleets::Config;
-use crate::own_table::Own;
 use crate::program::run;
 use crate::support::queue::migrated;
 

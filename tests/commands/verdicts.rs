@@ -205,7 +205,12 @@ async fn without_heartbeats_a_missing_worker_is_only_probable() {
     scene.expect("no-worker", "probably no worker");
     let worker = scene.db.connect().await;
     sql(&worker, "select from tasks limit 1").await;
-    assert_ne!(scene.status()["diagnosis"]["name"], "no-worker");
+    // A session that may be a worker's doesn't make the queue healthy, and doesn't excuse a late job.
+    scene.configure("[thresholds]\noldest_ready = '10m'");
+    assert_eq!(scene.status()["diagnosis"]["name"], "waiting");
+    scene.configure("[thresholds]\noldest_ready = '40s'");
+    assert_eq!(scene.status()["diagnosis"]["level"], "warning");
+    assert_eq!(scene.run(&["check"]).code, 1);
 }
 
 #[tokio::test]

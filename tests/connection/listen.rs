@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::support::listening::{Listening, config, quick};
 use crate::support::proxy::Proxy;
 use crate::support::queue::{ask, conninfo, number, run};
-use crate::support::{DEADLINE, connect, copied, database, server, wait_until};
+use crate::support::{DEADLINE, connect, copied, database, database_on, server, wait_until};
 use pgwake::demo::{Halt, Server};
 use pgwake::model::{Event, Listen, Wake};
 use pgwake::postgres::{ListenConfig, ListenState};
@@ -195,11 +195,13 @@ async fn the_listener_backs_off_when_its_sessions_end_immediately() {
 
 #[tokio::test]
 async fn the_heartbeat_detects_a_frozen_backend_and_replaces_the_session() {
-    let db = database().await;
-    let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
+    // A frozen backend would hold up DROP DATABASE on the shared server.
+    let server = Server::start(copied()).unwrap();
+    let db = database_on(&server).await;
+    let socket = server.socket_dir().join(format!(".s.PGSQL.{}", server.port()));
     let proxy = Proxy::before(socket, b"listen \"work\"", |_| ());
     let (mut listening, first) = Listening::up(quick(config(&proxy.conninfo(&db.name), &["work"]))).await;
-    server().freeze_backend(u32::try_from(first.pid).unwrap()).unwrap();
+    server.freeze_backend(u32::try_from(first.pid).unwrap()).unwrap();
     let second = listening.generation(2).await;
     assert_ne!(second.pid, first.pid);
     let downs = listening.told.downs();
@@ -211,7 +213,7 @@ async fn the_heartbeat_detects_a_frozen_backend_and_replaces_the_session() {
     let mut wakes = listening.listener.wakes();
     notify(&client, "work").await;
     assert_eq!(timeout(DEADLINE, wakes.recv()).await.unwrap().unwrap(), wake("work"));
-    server().thaw_backend(u32::try_from(first.pid).unwrap()).unwrap();
+    server.thaw_backend(u32::try_from(first.pid).unwrap()).unwrap();
 }
 
 #[tokio::test]

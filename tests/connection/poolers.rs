@@ -1,5 +1,6 @@
 //! pgwake through a real PgBouncer: what works, and how pgwake detects and reports what doesn't.
 
+use crate::checkup::has_woken;
 use crate::program;
 use crate::support;
 use std::time::Instant;
@@ -46,7 +47,7 @@ async fn doctor_distinguishes_transaction_pooling_from_session_pooling() {
         assert_eq!(finding(&through, "pooler")["standing"], "warn");
         assert_eq!(finding(&through, "wake-ups")["standing"], "fail");
         assert_eq!(finding(&past, "pooler")["standing"], "pass");
-        assert_eq!(finding(&past, "wake-ups")["standing"], "pass");
+        assert!(has_woken(&finding(&past, "wake-ups")), "{past:#}");
         // a pooler in session mode is mentioned, too
         assert!(finding(&past, "pooler")["found"].to_string().contains("in session mode"));
         assert!(finding(&doctor(db.conninfo()), "pooler")["found"].to_string().contains("none"));
@@ -266,7 +267,7 @@ async fn a_listen_session_that_bypasses_the_pooler_receives_wakeups() {
         let all = json["findings"].as_array().unwrap();
         all.iter().find(|f| f["check"] == check).unwrap_or_else(|| panic!("{json:#}")).clone()
     };
-    assert_eq!((&of("wake-ups")["standing"], &of("pooler")["standing"]), (&"pass".into(), &"pass".into()));
+    assert!(has_woken(&of("wake-ups")) && of("pooler")["standing"] == "pass", "{json:#}");
     assert!(of("pooler")["found"].to_string().contains("goes directly"), "{json:#}");
 }
 

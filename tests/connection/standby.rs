@@ -7,7 +7,7 @@ use crate::support::standby::{NAME, Pair, pair};
 use crate::support::{DEADLINE, connect, database_on, wait_until};
 use pgwake::demo::Halt;
 use pgwake::model::{VacuumBlocker, VacuumBlockerKind};
-use pgwake::sampler::{Setup, SlowSampler};
+use pgwake::sampler::SlowSampler;
 use serde_json::Value;
 
 /// A pair with a migrated database on both.
@@ -21,7 +21,7 @@ async fn queues(settings: &[(&str, &str)]) -> (Pair, String) {
 }
 
 async fn vacuum_blockers(text: &str) -> Vec<VacuumBlocker> {
-    let setup = Setup::new(conninfo(text));
+    let setup = patient(text);
     SlowSampler::new(setup).pass().await.unwrap()[0].vacuum_blockers.current().unwrap().clone()
 }
 

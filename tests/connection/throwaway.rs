@@ -304,7 +304,9 @@ async fn the_tests_run_on_the_requested_postgresql_version() {
 /// A command that runs the ignored test `name` in a separate process.
 fn helper(name: &str) -> Command {
     let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", &format!("throwaway::{name}"), "--ignored", "--nocapture"]).env(HELPER, "yes");
+    command
+        .args(["--exact", &format!("connection::throwaway::{name}"), "--ignored", "--nocapture"])
+        .env(HELPER, "yes");
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command
 }

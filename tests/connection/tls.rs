@@ -44,7 +44,7 @@ fn serve(shown: &Issued, client_authority: Option<&Authority>) -> Server {
     let password = Some(PASSWORD.to_owned());
     static CLUSTER: LazyLock<Server> = LazyLock::new(|| support::stopped_cluster(PASSWORD));
     let copy_of = Some(CLUSTER.folder().to_owned());
-    Server::start(Options { password, settings, files, copy_of, ..Options::default() }).unwrap()
+    Server::start(Options { password, settings, files, copy_of, ..support::in_memory() }).unwrap()
 }
 
 /// A server with a certificate for localhost and 127.0.0.1, which also takes client certificates.

@@ -1,6 +1,7 @@
 //! A replay shows exactly what the live dashboard showed, and a recording contains no payloads.
 
 #[allow(dead_code)]
+use crate::effort::effort;
 use crate::fixtures;
 use std::fs;
 use std::io::{Read, Write};
@@ -74,8 +75,9 @@ const MOMENTS: [u64; 11] =
 fn looks(app: &App, now: Now) -> Vec<Buffer> {
     let (light, dark) = (Theme::load("light").unwrap(), Theme::load("dark").unwrap());
     let mut out = Vec::new();
+    let terminals = [((120, 36), &dark), ((60, 18), &light), ((200, 60), &dark)];
     for keys in ["1", "2", "3", "4", "5", "6", "7", "3j\n", "7jj\n", "1j?"] {
-        for (size, theme) in [((60, 18), &light), ((120, 36), &dark), ((200, 60), &dark)] {
+        for &(size, theme) in &terminals[..effort(1, 3)] {
             let mut app = app.clone();
             for c in keys.chars() {
                 let key = if c == '\n' { Key::Enter } else { Key::Char(c) };

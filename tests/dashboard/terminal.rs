@@ -116,7 +116,13 @@ impl Running {
         let size = PtySize { rows: 24, cols: 80, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
         let mut command = CommandBuilder::new(std::env::current_exe().unwrap());
-        command.args(["--exact", "terminal::program", "--ignored", "--nocapture", "--test-threads=1"]);
+        command.args([
+            "--exact",
+            "dashboard::terminal::program",
+            "--ignored",
+            "--nocapture",
+            "--test-threads=1",
+        ]);
         command.env(MODE, mode);
         command.env("TERM", "xterm-256color");
         command.env_remove("RUST_BACKTRACE");
@@ -323,7 +329,7 @@ fn the_dashboard_survives_any_size_and_redraws() {
 #[test]
 fn without_a_terminal_it_prints_an_error_and_no_escape_codes() {
     let out = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "terminal::program", "--ignored", "--nocapture"])
+        .args(["--exact", "dashboard::terminal::program", "--ignored", "--nocapture"])
         .env(MODE, "calm")
         .stdin(std::process::Stdio::null())
         .output()

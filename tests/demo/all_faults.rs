@@ -4,8 +4,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::dashboard::Dashboard;
-use crate::light::{self, Running};
+use super::dashboard::Dashboard;
+use super::light::{self, Running};
 use crate::support::processes::state_of;
 use crate::support::{DEADLINE, connect, wait_until};
 use pgwake::demo::DemoOptions;

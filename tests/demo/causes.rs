@@ -15,7 +15,7 @@ use tempfile::NamedTempFile;
 use tokio::sync::broadcast::{self, error::TryRecvError};
 use tokio_postgres::Client;
 
-use crate::light::{self, Running};
+use super::light::{self, Running};
 use crate::program::run;
 use crate::support::figures::{is_benchmark, report_skipped, report_time};
 use crate::support::queue::{ask, conninfo, number, run as sql};

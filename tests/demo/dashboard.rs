@@ -11,7 +11,7 @@ use pgwake::sampler::{self, Sampler, SlowSampler};
 use pgwake::tui::state::{App, Msg, Setup, update};
 use tokio::sync::{mpsc, watch};
 
-use crate::light::Running;
+use super::light::Running;
 use crate::support::{DEADLINE, wait_until};
 
 pub struct Dashboard {

@@ -5,8 +5,9 @@ use std::ffi::OsString;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use super::light;
+use crate::effort::effort;
 use crate::flawed_worker::{Flaw, Twin};
-use crate::light;
 use crate::support::figures::{is_benchmark, report_time};
 use crate::support::proxy::far_away;
 use pgwake::demo::drill::{self, DrillOptions, PgwakeWorker, Report, RunningWorker, Worker, WorkerArgs};
@@ -58,19 +59,22 @@ async fn run(name: &str, worker: &dyn Worker, patience: Duration) -> Report {
     drill::run(&drills, &options, |_| ()).await.unwrap().remove(0)
 }
 
-/// Asserts that the drill passes with pgwake's worker and a minimal correct one, and that a worker with `flaw` breaks
+/// Asserts that the drill passes with pgwake's worker, and that a worker with `flaw` breaks
 /// `promise`. The flawed worker gets a short timeout, because the result that the drill waits for never comes.
 async fn tells_apart(name: &str, flaw: Flaw, promise: &str) {
-    // Each run has its own server, so all three can run at the same time.
+    // Each run has its own server, so both can run at the same time.
     let wrong = Twin::with(flaw);
     tokio::join!(holds(name), breaks(name, &wrong, promise));
 }
 
 async fn holds(name: &str) {
-    let (patience, right) = (patience(), Twin::with(Flaw::None));
-    let (ours, right) = tokio::join!(run(name, &Tested, patience), run(name, &right, patience));
+    let ours = run(name, &Tested, patience()).await;
     assert!(ours.held(), "ours: {ours:?}");
-    assert!(right.held(), "right: {right:?}");
+    // This tests the tests: without its flaw, the minimal worker passes.
+    if effort(false, true) {
+        let right = run(name, &Twin::with(Flaw::None), patience()).await;
+        assert!(right.held(), "right: {right:?}");
+    }
     record_recoveries(&ours);
 }
 
@@ -80,7 +84,8 @@ fn record_recoveries(report: &Report) {
     }
 }
 
-/// The timeout is the deadline for each step before the flaw. The step with the flaw waits for all of it.
+/// The timeout is the deadline for each step before the flaw. If the worker can't notice its own mistake, the step
+/// with the flaw waits for all of it.
 async fn breaks(name: &str, worker: &Twin, promise: &str) {
     breaks_within(Duration::from_secs(20), name, worker, promise).await;
 }
@@ -192,4 +197,15 @@ async fn worker_stopped_catches_a_worker_that_exits_with_jobs_still_leased() {
     let script = r#"trap 'kill -KILL $p; exit 0' TERM; "$@" & p=$!; wait $p"#;
     let wrong = ["sh", "-c", script, "sh", env!("CARGO_BIN_EXE_pgwake")];
     breaks("worker-stopped", &Twin::process(&wrong), "10 jobs were left leased").await;
+}
+
+#[test]
+fn no_drill_is_left_out() {
+    for drill in drill::ALL {
+        assert!(
+            include_str!("drill_twins.rs").contains(&format!("{:?}", drill.name)),
+            "{} has no test",
+            drill.name
+        );
+    }
 }

@@ -1,6 +1,6 @@
 //! The lessons about wake-ups: a real server must behave as each lesson says.
 
-use crate::light::{self, Running};
+use super::light::{self, Running};
 use crate::support::figures::report_time;
 use crate::support::{DEADLINE, connect, wait_until};
 use pgwake::model::{Lesson, Step};

@@ -11,7 +11,7 @@ use tokio_postgres::Client;
 use crate::program;
 use crate::support::figures::sized;
 use crate::support::queue::{number, run};
-use crate::support::{DEADLINE, wait_until};
+use crate::support::{DEADLINE, in_memory, wait_until};
 
 /// With more demos at once, their workers fall behind on a busy machine.
 static TURNS: Semaphore = Semaphore::const_new(5);
@@ -19,13 +19,13 @@ static TURNS: Semaphore = Semaphore::const_new(5);
 /// Options for a server whose new databases are migrated already.
 pub fn server() -> Options {
     static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
-        let mut server = Server::start(Options::default()).unwrap();
+        let mut server = Server::start(in_memory()).unwrap();
         let ran = program::run(&["migrate", &server.conninfo("template1")], &[], "");
         assert_eq!(ran.code, 0, "{ran:?}");
         server.stop_only(Halt::Fast).unwrap();
         server
     });
-    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() }
+    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
 }
 
 /// A demo with few jobs.

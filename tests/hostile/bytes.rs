@@ -1,18 +1,19 @@
 //! Follows text from database rows to the bytes sent to a terminal. It must never control the terminal or be invisible
 //! to the user.
 
+use crate::effort::effort;
 use crate::support;
 use std::time::Duration;
 
 use crate::program::{Screen, run};
 use crate::support::Db;
-use crate::support::queue::{conninfo, migrated, session};
+use crate::support::queue::{migrated, patient, session};
 use crate::support::server;
 use chrono::DateTime;
 use pgwake::config::keys::Key;
 use pgwake::model::*;
 use pgwake::postgres::Session;
-use pgwake::sampler::{Sampler, Setup, SlowSampler};
+use pgwake::sampler::{Sampler, SlowSampler};
 use pgwake::tui::state::{App, Msg, Setup as AppSetup, update};
 use pgwake::tui::{Theme, draw};
 use proptest::prelude::*;
@@ -25,7 +26,9 @@ use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
 
 /// How many times the rows are refilled with new texts.
-const ROUNDS: usize = 24;
+fn rounds() -> usize {
+    effort(6, 24)
+}
 
 /// Whether `c` is a control character, changes the text direction, or has no width. Based on the Unicode character
 /// database (General_Category Cc and Cf, Bidi_Control, Default_Ignorable_Code_Point).
@@ -202,11 +205,11 @@ async fn control_characters_in_rows_never_reach_the_terminal() {
         TestRunner::new_with_rng(Config::default(), TestRng::deterministic_rng(RngAlgorithm::ChaCha));
     let texts = hostile();
     let mut text = || texts.new_tree(&mut runner).unwrap().current();
-    let setup = Setup::new(conninfo(db.conninfo()));
+    let setup = patient(db.conninfo());
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let mut slow = SlowSampler::new(setup);
     let mut marked = 0;
-    for _ in 0..ROUNDS {
+    for _ in 0..rounds() {
         fill(&db, &mut text).await;
         let other = db.connect().await;
         // The server converts application_name to ASCII. The session is listed because it's idle in a transaction.
@@ -246,7 +249,7 @@ async fn control_characters_in_rows_never_reach_the_terminal() {
             }
         }
     }
-    assert!(marked > ROUNDS * 4, "the hostile texts were on the screens, as visible marks: {marked}");
+    assert!(marked > rounds() * 4, "the hostile texts were on the screens, as visible marks: {marked}");
 }
 
 /// Quotes any text as a value in a connection string.

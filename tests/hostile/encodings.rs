@@ -8,7 +8,7 @@ use crate::shop;
 use crate::shop::{Shape, figure, shop, shop_in, unknown};
 use crate::support;
 use crate::support::figures::{report, sized};
-use crate::support::queue::{ask, conninfo, migrate_in, number, run};
+use crate::support::queue::{ask, migrate_in, number, patient, run};
 use crate::support::{Db, database, server};
 use pgwake::config::Thresholds;
 use pgwake::sampler::{Sampler, Setup};
@@ -220,7 +220,7 @@ async fn a_statement_in_another_encoding_does_not_break_the_session_list() {
     let also = here.connect().await;
     run(&also, "begin; select 'still here'").await;
     let thresholds = Thresholds { long_transaction_s: 0.0, ..Thresholds::default() };
-    let setup = Setup { thresholds, ..Setup::new(conninfo(here.conninfo())) };
+    let setup = Setup { thresholds, ..patient(here.conninfo()) };
     let mut sampler = Sampler::connect(setup).await.unwrap();
     let sample = sampler.sample().await.unwrap().remove(0);
     let sessions = sample.sessions.current().unwrap_or_else(|| panic!("{:?}", sample.sessions.trouble()));

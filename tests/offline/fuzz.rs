@@ -5,6 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Instant;
 
+use crate::effort::effort;
 use crate::figures::report_time;
 use pgwake::postgres::{Conninfo, Options, Secret};
 use pgwake::queue::profile::{BUILTIN, Profile};
@@ -133,7 +134,7 @@ const THEME: &str = include_str!("../../themes/dark.toml");
 const RECORDING: &str = include_str!("../recordings/stuck-holder.jsonl");
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(250, 1000), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn a_damaged_connection_string_gives_a_safe_line_without_the_password(
@@ -251,7 +252,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 500, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(125, 500), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn a_damaged_password_file_is_not_an_error(
@@ -311,7 +312,7 @@ fn damaged_recording() -> impl Strategy<Value = Vec<u8>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(75, 300), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn a_damaged_recording_is_read_up_to_the_damage_and_says_where_it_is(bytes in damaged_recording()) {

@@ -7,6 +7,8 @@
 mod build;
 #[path = "../support/documents.rs"]
 mod documents;
+#[path = "../support/effort.rs"]
+mod effort;
 #[allow(dead_code)]
 #[path = "../support/figures.rs"]
 mod figures;

@@ -5,9 +5,9 @@ use std::time::Instant;
 use clap::{Arg, Command, CommandFactory};
 use pgwake::cli::Cli;
 
-use crate::list::{Lines, List};
+use super::list::{Lines, List};
+use super::stored::{migrated, side_by_side, succeed};
 use crate::program::run;
-use crate::stored::{migrated, side_by_side, succeed};
 use crate::support::DEADLINE;
 
 #[test]

@@ -1,14 +1,12 @@
 //! Databases that earlier commits wrote open whole, before and after `pgwake migrate`.
 
-use std::time::Instant;
-
 use serde::Deserialize;
 use serde_json::Value;
 use tokio_postgres::Client;
 
-use crate::program::{home, run};
-use crate::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
-use crate::support::{DEADLINE, Db, database, server};
+use super::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
+use crate::program::{Screen, home, run};
+use crate::support::{DEADLINE, Db, database, server, wait_until};
 
 /// A line of `expected.jsonl`.
 #[derive(Deserialize)]
@@ -39,8 +37,51 @@ async fn schema_v16_opens_whole() {
 }
 
 #[tokio::test]
+async fn the_database_of_17509d3e_opens_whole() {
+    assert_pauses_hold(&opens_whole("17509d3e").await);
+}
+
+#[tokio::test]
 async fn a_profile_saved_in_the_dashboard_opens_its_table() {
-    let commit = "7fc8fe51";
+    let saved = open_saved_profile("7fc8fe51").await;
+    // pgwake refuses these commands for a guessed table.
+    for command in ["job release 5 --yes", "job retry 2 --yes", "work --until-empty -- true"] {
+        succeed(&saved.db, &format!("--config {} {command}", saved.config));
+    }
+    assert_eq!(sent_mails(&saved.db.connect().await).await, [1, 2, 3, 5, 6, 9, 10]);
+}
+
+#[tokio::test]
+async fn the_dashboards_worker_drains_the_table_of_a_saved_profile() {
+    let saved = open_saved_profile("17509d3e").await;
+    for command in ["job release 5 --live --yes", "job retry 2 --yes"] {
+        succeed(&saved.db, &format!("--config {} {command}", saved.config));
+    }
+    let settings = std::fs::read_to_string(&saved.config).unwrap();
+    std::fs::write(&saved.config, settings + "[worker]\ncommand = ['true']\n").unwrap();
+    let mut screen = Screen::start(&[saved.db.conninfo(), "--config", &saved.config], &[], (140, 42));
+    screen.wait_for("6 ready");
+    screen.press("w");
+    screen.wait_for("Start a worker");
+    screen.press("\r");
+    let client = saved.db.connect().await;
+    let is_drained = async || (sent_mails(&client).await == [1, 2, 3, 5, 6, 9, 10]).then_some(());
+    wait_until("the due jobs are done", DEADLINE, is_drained).await;
+}
+
+async fn sent_mails(client: &Client) -> Vec<i64> {
+    let sent = "select array_agg(id order by id) from email_tasks where state = 'sent'";
+    client.query_one(sent, &[]).await.unwrap().get(0)
+}
+
+/// A hand-written table, and a configuration file with the table's profile beside it.
+struct SavedProfile {
+    db: Db,
+    config: String,
+    _folder: tempfile::TempDir,
+}
+
+async fn open_saved_profile(commit: &str) -> SavedProfile {
     let db = database().await;
     db.connect().await.batch_execute(&read(commit, "own-table.sql")).await.unwrap();
     // No option names the profile, so pgwake must find it where the dashboard saved it.
@@ -58,15 +99,7 @@ async fn a_profile_saved_in_the_dashboard_opens_its_table() {
     }
     let found = side_by_side(&expected, |expected| compare_output(&db, expected)).concat();
     assert!(found.is_empty(), "the saved profile of {commit}:\n{}", found.join("\n"));
-
-    // pgwake refuses these commands for a guessed table.
-    for command in ["job release 5 --yes", "job retry 2 --yes"] {
-        succeed(&db, &format!("{command} {option}"));
-    }
-    succeed(&db, &format!("work {option} --until-empty -- true"));
-    let sent = "select array_agg(id order by id) from email_tasks where state = 'sent'";
-    let sent: Vec<i64> = db.connect().await.query_one(sent, &[]).await.unwrap().get(0);
-    assert_eq!(sent, [1, 2, 3, 5, 6, 9, 10]);
+    SavedProfile { db, config: config.display().to_string(), _folder: folder }
 }
 
 fn assert_pauses_hold(db: &Db) {
@@ -92,9 +125,12 @@ async fn opens_whole(commit: &str) -> Db {
     let mut migrated = all_rows(&client).await;
     // Only the history of the schema gains rows.
     let versions = stored["schema_history"].as_array().unwrap().len();
+    let is_unchanged = migrated == stored;
     migrated["schema_history"].as_array_mut().unwrap().truncate(versions);
     assert_kept("after migrate: ", &stored, &migrated);
-    assert_shown(commit, &db, "after migrate");
+    if !is_unchanged {
+        assert_shown(commit, &db, "after migrate");
+    }
     db
 }
 
@@ -126,19 +162,12 @@ fn assert_shown(commit: &str, db: &Db, when: &str) {
     assert!(found.is_empty(), "the database of {commit}, {when}:\n{}", found.join("\n"));
 }
 
-/// Tries again until the deadline, because a query may time out on a busy machine.
 fn compare_output(db: &Db, Expected { command, prints }: &Expected) -> Vec<String> {
     let args = [vec!["-d", db.conninfo()], command.split(' ').collect()].concat();
-    let end = Instant::now() + DEADLINE;
-    loop {
-        let ran = run(&args, &[], "");
-        let found = match serde_json::from_str(&ran.out) {
-            Ok(printed) => differences(&format!("{command}: "), prints, &printed),
-            Err(_) => vec![format!("{command}: {ran:?}")],
-        };
-        if found.is_empty() || Instant::now() > end {
-            return found;
-        }
+    let ran = run(&args, &[], "");
+    match serde_json::from_str(&ran.out) {
+        Ok(printed) => differences(&format!("{command}: "), prints, &printed),
+        Err(_) => vec![format!("{command}: {ran:?}")],
     }
 }
 

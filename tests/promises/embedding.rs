@@ -1,10 +1,10 @@
-//! The embedding examples of earlier commits still compile, and run a job. Documented items keep their paths.
+//! The embedding examples of earlier commits still compile, and run a job. Public items keep their paths.
 
 use std::process::{Child, Command, ExitCode};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::stored::migrated;
+use super::stored::migrated;
 use crate::support::{DEADLINE, wait_until};
 
 const HELPER: &str = "PGWAKE_TEST_HELPER";
@@ -36,7 +36,12 @@ macro_rules! eprintln {
 #[path = "stored/7fc8fe51/items.rs"]
 mod documented_items;
 
-// 7fc8fe51 has the same example, byte for byte.
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/17509d3e/items.rs"]
+mod public_items;
+
+// 7fc8fe51 and 17509d3e have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]
 #[path = "stored/bec89912/embed.rs"]

@@ -6,8 +6,8 @@ use pgwake::tui::{Role, Themes};
 use ratatui::style::{Color, Modifier};
 use serde_json::{Value, json};
 
+use super::stored::{COMMITS, assert_kept, read, restore, succeed};
 use crate::program::run;
-use crate::stored::{COMMITS, assert_kept, read, restore, succeed};
 use crate::support::server;
 
 fn parse_toml(text: &str) -> Value {
@@ -71,13 +71,15 @@ fn a_target_keeps_its_values() {
 
 #[test]
 fn the_limits_of_a_queue_and_a_type_keep_their_values() {
-    let settings = Settings::parse(&read("7fc8fe51", "config.toml"), "7fc8fe51").unwrap();
     let old = json!([
         { "queue": "oban", "job_type": null, "oldest_ready_s": 300.0, "longest_run_s": 1800.0,
           "on_demand": true, "rescue_after_s": 7200.0 },
         { "queue": "oban", "job_type": "reports/App.Monthly", "oldest_ready_s": 3600.0, "longest_run_s": 5400.0 },
     ]);
-    assert_kept("limits", &old, &json!(settings.limits));
+    for commit in ["7fc8fe51", "17509d3e"] {
+        let settings = Settings::parse(&read(commit, "config.toml"), commit).unwrap();
+        assert_kept(commit, &old, &json!(settings.limits));
+    }
 }
 
 /// The keys that both kinds of profiles have, added to `rest`.

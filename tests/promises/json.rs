@@ -5,9 +5,9 @@ use std::time::Instant;
 use pgwake::demo::Server;
 use serde_json::Value;
 
-use crate::list::{Lines, List};
+use super::list::{Lines, List};
+use super::stored::{restore, side_by_side, succeed};
 use crate::program::run;
-use crate::stored::{restore, side_by_side, succeed};
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, copied};
 

@@ -48,7 +48,7 @@ impl List {
         if !may_add {
             return Err(format!(
                 "these are new. If they're meant to stay for good, list them with \
-                 PGWAKE_WRITE_DOCS=1 cargo test --test promises\n{new}"
+                 PGWAKE_WRITE_DOCS=1 cargo test --test live promises::\n{new}"
             ));
         }
         fs::write(&self.path, HEADER.to_owned() + &one_per_line(self.listed.union(offered))).unwrap();
@@ -71,8 +71,20 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
     for may_add in [false, true] {
         assert!(compare(&["a", "c"], may_add).unwrap_err().ends_with("Bring them back:\nb\n"));
     }
-    assert!(compare(&["a", "b", "c"], false).unwrap_err().ends_with("--test promises\nc\n"));
+    assert!(compare(&["a", "b", "c"], false).unwrap_err().ends_with("--test live promises::\nc\n"));
     assert_eq!(fs::read_to_string(&file).unwrap(), "a\nb\n");
     compare(&["a", "b", "c"], true).unwrap();
     assert_eq!(fs::read_to_string(&file).unwrap(), format!("{HEADER}a\nb\nc\n"));
+}
+
+#[test]
+fn the_lists_have_every_line_of_17509d3e() {
+    let stored = super::stored::read("17509d3e", "interface.txt");
+    let mut listed = Lines::new();
+    for line in stored.lines() {
+        match line.strip_prefix("# ") {
+            Some(name) => listed = List::open(name).listed,
+            None => assert!(listed.contains(line), "programs rely on this line, so list it again: {line}"),
+        }
+    }
 }

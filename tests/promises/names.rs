@@ -6,7 +6,7 @@ use pgwake::export::metrics::FAMILIES;
 use pgwake::queue::profile::BUILTIN;
 use pgwake::tui::Themes;
 
-use crate::list::{Lines, List};
+use super::list::{Lines, List};
 use crate::program::run;
 
 #[test]

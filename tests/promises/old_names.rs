@@ -1,7 +1,7 @@
 //! Names of b877bf0 that the lists don't show: they work beside today's, and stay out of the help.
 
+use super::stored::{migrated, succeed};
 use crate::program::run;
-use crate::stored::{migrated, succeed};
 use crate::support::Db;
 
 fn output(db: &Db, command: &str) -> String {

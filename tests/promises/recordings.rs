@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use pgwake::recording;
 use serde_json::{Value, json};
 
+use super::stored::{COMMITS, differences, path, read};
 use crate::program::run;
-use crate::stored::{COMMITS, differences, path, read};
 
 /// Keys in b877bf0's recording that bec89912 doesn't read either.
 const UNREAD: [&str; 12] = [

@@ -1,7 +1,7 @@
 //! The SQL functions and the columns that `pgwake migrate` creates.
 
-use crate::list::List;
-use crate::stored::{migrated, succeed};
+use super::list::List;
+use super::stored::{migrated, succeed};
 
 /// Leaves out trigger functions, which nobody can call.
 const FUNCTIONS: &str = "

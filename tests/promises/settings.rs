@@ -4,7 +4,7 @@ use pgwake::config::Settings;
 use pgwake::queue::profile::{Profile, RowSource};
 use pgwake::tui::Themes;
 
-use crate::list::{Lines, List};
+use super::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.

@@ -9,7 +9,7 @@ use crate::program::run;
 use crate::support::{Db, connect, database, database_on};
 
 /// The commits whose files are stored, oldest first.
-pub const COMMITS: [&str; 3] = ["b877bf0", "bec89912", "7fc8fe51"];
+pub const COMMITS: [&str; 4] = ["b877bf0", "bec89912", "7fc8fe51", "17509d3e"];
 
 pub fn path(commit: &str, file: &str) -> String {
     format!("{}/tests/promises/stored/{commit}/{file}", env!("CARGO_MANIFEST_DIR"))

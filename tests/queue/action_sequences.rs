@@ -7,12 +7,12 @@ use pgwake::queue::Queue;
 use pgwake::queue::profile::Profile;
 use tokio_postgres::Client;
 
+use crate::effort::effort;
 use crate::support::queue::{act, act_on_all, ask, open_profile, run, session, shown};
 use crate::support::{self, Db};
 
 const SEED: u64 = 1;
 const JOBS: usize = 3;
-const STEPS: usize = 40;
 
 /// A table `work`, its profile, and the SET lists with which its application changes a job.
 #[derive(Clone, Debug)]
@@ -219,7 +219,7 @@ async fn a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled() {
     let mut random = fastrand::Rng::with_seed(SEED);
     for table in tables() {
         let mut scene = Scene::new(&db, table).await;
-        for _ in 0..STEPS {
+        for _ in 0..effort(20, 40) {
             let (id, action) = (random.usize(..JOBS), random.choice(JobAction::ALL).unwrap());
             match random.u8(..10) {
                 0..4 => scene.application_acts(id, random.u8(..4) == 0).await,

@@ -1,6 +1,7 @@
 //! Runs every manual action while workers claim, renew and finish the same jobs. Nothing may deadlock,
 //! and no job may get lost.
 
+use crate::effort::effort;
 use crate::support;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -35,7 +36,7 @@ impl Tally {
     fn is_enough(&self) -> bool {
         [&self.released, &self.retried, &self.acted, &self.moved]
             .into_iter()
-            .all(|n| n.load(Ordering::Relaxed) >= 60)
+            .all(|n| n.load(Ordering::Relaxed) >= effort(15, 60))
     }
 }
 

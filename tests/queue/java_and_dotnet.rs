@@ -7,6 +7,7 @@ use pgwake::queue::{Queue, open_all};
 use serde_json::{Value, json};
 
 use crate::program;
+use crate::support::one_sample::figures;
 use crate::support::queue::{run, session};
 use crate::support::{Db, database};
 
@@ -209,7 +210,7 @@ async fn jobrunr_runs_and_errors_come_from_the_history_of_a_job() {
     assert_eq!((failed.row.job_type.as_str(), failed.row.attempts), ("Mailer.send", Some(2)));
     assert_eq!(failed.error.unwrap(), "java.io.IOException: no such mailbox");
     assert!((1..7).contains(&(Utc::now() - failed.started.unwrap()).num_minutes()));
-    assert_eq!(of_workers(&w.status(), "name"), json!([holder]));
+    assert_eq!(of_workers(&figures(&w.db), "name"), json!([holder]));
 }
 
 #[tokio::test]
@@ -259,7 +260,7 @@ async fn quartz_without_a_cluster_has_no_dead_workers() {
         alter table qrtz_scheduler_state rename to shop_scheduler_state";
     let w = Watched::new("quartz", QUARTZ, changes).await;
     assert_eq!(w.counts().await, "2 2 3 0 1 0 2");
-    assert_eq!(w.status()["workers_alive"]["quality"], "unknown");
+    assert_eq!(figures(&w.db)["workers_alive"]["quality"], "unknown");
 }
 
 #[tokio::test]

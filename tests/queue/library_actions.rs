@@ -9,6 +9,7 @@ use tokio_postgres::{AsyncMessage, Client, NoTls};
 
 use crate::program::{self, Ran};
 use crate::support::library::database_of;
+use crate::support::one_sample::figures;
 use crate::support::queue::{ask, run};
 use crate::support::{DEADLINE, Db};
 
@@ -63,10 +64,9 @@ impl Fixture {
 
     #[track_caller]
     fn counts(&self, expected: &[(&str, u64)]) {
-        let ran = self.pgwake("status --json");
-        let status: Value = serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("{ran:?}"));
+        let queue = figures(&self.db);
         for (state, jobs) in expected {
-            assert_eq!(status["queues"][0][state]["value"].as_u64(), Some(*jobs), "{state}");
+            assert_eq!(queue[state]["value"].as_u64(), Some(*jobs), "{state}");
         }
     }
 

@@ -2,12 +2,12 @@
 //! the real libraries.
 
 use pgwake::model::{JobFacts, JobState};
-use serde_json::Value;
 use tokio_postgres::Client;
 
 use crate::program::{self, Ran};
 use crate::support::Db;
 use crate::support::library::{database_of, monitor, the_one};
+use crate::support::one_sample::figures;
 use crate::support::queue::{ask, run};
 
 const LIBRARIES: [&str; 3] = ["laravel", "symfony-messenger", "delayed-job"];
@@ -45,18 +45,10 @@ impl Fixture {
         assert!(ran.code == code && format!("{}{}", ran.out, ran.err).contains(says), "{command}: {ran:?}");
     }
 
-    #[track_caller]
-    fn status(&self) -> Value {
-        let ran = self.pgwake("status --json");
-        let status: Value = serde_json::from_str(&ran.out).unwrap_or_else(|_| panic!("{ran:?}"));
-        assert_eq!(status["queues"].as_array().map(Vec::len), Some(1), "{status}");
-        status["queues"][0].clone()
-    }
-
     /// Ready, scheduled, running, expired and failed jobs.
     #[track_caller]
     fn counts(&self) -> [Option<u64>; 5] {
-        let status = self.status();
+        let status = figures(&self.db);
         ["ready", "scheduled", "running", "expired", "failed"].map(|state| status[state]["value"].as_u64())
     }
 
@@ -83,7 +75,7 @@ async fn jobs_are_counted_in_any_time_zone() {
         for zone in ["America/New_York", "Europe/Berlin"] {
             fixture.run(&format!("alter database {} set timezone = '{zone}'", fixture.db.name)).await;
             assert_eq!(fixture.counts(), [5, 4, 2, 1, 3].map(Some), "{library} in {zone}");
-            let oldest = fixture.status()["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap();
+            let oldest = figures(&fixture.db)["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap();
             assert!((530.0..1500.0).contains(&oldest), "{library} in {zone}: {oldest}");
         }
         let ran = fixture.pgwake(&format!("profile check {library}"));

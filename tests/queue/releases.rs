@@ -15,7 +15,7 @@ const BOSS_12_12: &str = "expire_seconds int, heartbeat_on timestamptz, heartbea
 const BOSS_12_19: &str =
     "expire_seconds int, heartbeat_on timestamptz, heartbeat_seconds int, blocked bool default false";
 
-/// A schema of pg-boss 10 or later, with one ready and one failed job.
+/// A schema of pg-boss 10 or later, with one scheduled and one failed job. `status` would watch a ready one for seconds.
 fn boss(schema: &str, columns: &str, version: u32) -> String {
     format!(
         "create schema {schema};
@@ -24,7 +24,7 @@ fn boss(schema: &str, columns: &str, version: u32) -> String {
          create table {schema}.job (
            name text default 'mail', id uuid default gen_random_uuid(), state {schema}.job_state, data jsonb,
            output jsonb, retry_count int default 0, retry_limit int default 0, singleton_key text, policy text,
-           created_on timestamptz, start_after timestamptz default now(), started_on timestamptz,
+           created_on timestamptz, start_after timestamptz default now() + '1 day', started_on timestamptz,
            completed_on timestamptz, keep_until timestamptz, {columns});
          insert into {schema}.job (state) values ('created'), ('failed');"
     )

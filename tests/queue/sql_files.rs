@@ -7,7 +7,7 @@ use pgwake::queue::{Queue, open_all};
 use crate::support::database;
 use crate::support::queue::{migrated, run, session, with_queue};
 
-const WRITE: &str = "PGWAKE_WRITE_DOCS=1 cargo test --test queue sql_files";
+const WRITE: &str = "PGWAKE_WRITE_DOCS=1 cargo test --test live sql_files";
 
 /// Compares a file with what it should be, or writes it. `essence` removes what may differ.
 fn keep_current(name: &str, title: &str, sql: &str, essence: fn(&str) -> String) {

@@ -5,9 +5,9 @@ use std::time::Duration;
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::Setup;
 
-use crate::support::queue::{PLAIN, conninfo, migrated, number, run};
+use super::watch::{Watch, alone};
+use crate::support::queue::{PLAIN, migrated, number, patient, run};
 use crate::support::{DEADLINE, wait_until};
-use crate::watch::{Watch, alone};
 
 #[tokio::test]
 async fn an_empty_claim_has_failed_only_if_a_job_for_it_was_due() {
@@ -64,10 +64,7 @@ async fn other_sql_shows_claims_per_second_and_jobs_per_claim() {
     let (_server, db) = alone(&[("shared_preload_libraries", "pg_stat_statements")]).await;
     let client = db.connect().await;
     run(&client, PLAIN).await;
-    let setup = Setup {
-        profiles: vec![builtin("jobs-plain").unwrap().unwrap()],
-        ..Setup::new(conninfo(db.conninfo()))
-    };
+    let setup = Setup { profiles: vec![builtin("jobs-plain").unwrap().unwrap()], ..patient(db.conninfo()) };
     let json = Watch::with(setup.clone()).await.json();
     assert!(json["claim_success_rate"]["reason"].to_string().contains("pgwake.claim()"), "{json}");
     assert!(json["claims_per_second"]["reason"].to_string().contains("pg_stat_statements"), "{json}");

@@ -2,9 +2,9 @@
 
 use tokio_postgres::{Client, NoTls};
 
+use super::watch::{Watch, alone};
 use crate::support::queue::{migrated, run};
 use crate::support::{Db, connect};
-use crate::watch::{Watch, alone};
 
 const LATE_JOB: &str = "select pgwake.enqueue('mail', '{}', now() - interval '2 min')";
 

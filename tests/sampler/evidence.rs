@@ -4,8 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::patient;
 use crate::support::figures::report_time;
+use crate::support::queue::patient;
 use crate::support::queue::*;
 use crate::support::{DEADLINE, Db, backend_pid, copied, database_on, wait_until};
 use pgwake::config::Thresholds;

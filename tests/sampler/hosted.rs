@@ -1,9 +1,9 @@
 //! Hosted servers: an ordinary role, no schema `pgwake`, and functions that the server refuses.
 
+use super::watch::Watch;
 use crate::program::{Ran, run};
 use crate::support::queue::{PLAIN, migrated, run as sql};
 use crate::support::{Db, database};
-use crate::watch::Watch;
 
 /// Creates a role with these rights, and returns its connection string.
 async fn tenant(db: &Db, rights: &str) -> String {

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::patient;
 use crate::support::figures::{report, report_time};
 use crate::support::proxy::far_away;
+use crate::support::queue::patient;
 use crate::support::queue::{conninfo, migrated, number, run};
 use crate::support::{self, DEADLINE, server, wait_until};
 use pgwake::config::Sampling;

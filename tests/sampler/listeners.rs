@@ -5,15 +5,15 @@ use pgwake::config::Thresholds;
 use pgwake::sampler::Setup;
 use serde_json::Value;
 
-use crate::support::queue::{conninfo, run};
+use super::watch::{Watch, alone};
+use crate::support::queue::{patient, run};
 use crate::support::{Db, backend_pid};
-use crate::watch::{Watch, alone};
 
 const FLOOD: &str = "select pg_notify('a', n || repeat('x', 7900)) from generate_series(1, 5) n";
 
 async fn watch(db: &Db) -> Watch {
     let thresholds = Thresholds { long_transaction_s: 0.1, ..Thresholds::default() };
-    Watch::with(Setup { thresholds, ..Setup::new(conninfo(db.conninfo())) }).await
+    Watch::with(Setup { thresholds, ..patient(db.conninfo()) }).await
 }
 
 fn has_marks(json: &Value, marks: &[&str]) -> bool {

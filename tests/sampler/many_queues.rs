@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::effort::effort;
 use crate::exporter::value;
 use crate::program::{Ran, Screen, run_within};
 use crate::support::library::database_of;
@@ -64,10 +65,7 @@ async fn past_the_limit_the_list_says_it_is_cut_and_a_named_queue_is_found() {
     let db = database().await;
     add_pgmq(&db, "pgmq", 1002).await;
     let cut = "the list of queues is cut at 1000 of each kind, so 2 more queues aren't read";
-    let (check, metrics) = std::thread::scope(|both| {
-        let metrics = both.spawn(|| pgwake(&db, &["metrics", "--once"]));
-        (pgwake(&db, &["check", "-t", "200s"]), metrics.join().unwrap())
-    });
+    let check = pgwake(&db, &["check", "-t", "200s"]);
     assert_eq!(check.code, 3, "{}", check.err);
     assert!(check.out.starts_with(&format!("PGWAKE UNKNOWN - {cut}")), "{:.300}", check.out);
     for name in ["n1002", "pgmq:n1002"] {
@@ -75,8 +73,11 @@ async fn past_the_limit_the_list_says_it_is_cut_and_a_named_queue_is_found() {
         assert!(check.out.starts_with("PGWAKE CRITICAL - pgmq:n1002: "), "{check:?}");
         assert!(!check.out.contains("is cut"), "{check:?}");
     }
-    assert_eq!(value(&metrics.out, "pgwake_queues_unlisted"), Some(2.0));
-    assert!(metrics.err.contains(cut), "{}", metrics.err);
+    if effort(false, true) {
+        let metrics = pgwake(&db, &["metrics", "--once"]);
+        assert_eq!(value(&metrics.out, "pgwake_queues_unlisted"), Some(2.0));
+        assert!(metrics.err.contains(cut), "{}", metrics.err);
+    }
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use crate::exporter::{Exporter, value};
 use crate::support::queue::{ask, migrated, run as sql};
-use crate::support::{copied, database_on};
+use crate::support::{DEADLINE, copied, database_on, wait_until};
 use pgwake::demo::{Halt, Server};
 use pgwake::diagnosis::FINDINGS;
 use pgwake::export::metrics::FAMILIES;
@@ -316,14 +316,25 @@ fn requests_for_other_hosts_are_rejected_to_prevent_dns_rebinding() {
 }
 
 #[tokio::test]
-async fn a_signal_stops_the_exporter_at_once_and_a_busy_port_is_reported() {
+async fn a_signal_stops_the_exporter_without_waiting_for_its_next_sample() {
     let db = migrated().await;
-    let mut exporter = Exporter::start(db.conninfo(), &[]);
+    let mut exporter = Exporter::every("1h", db.conninfo(), &[]);
+    exporter.until("the first sample", |page| value(page, "pgwake_up") == Some(1.0)).await;
+    report_time("exit", exporter.terminate());
+    let client = db.connect().await;
+    let sessions = "select from pg_stat_activity where datname = current_database() and application_name like 'pgwake/%'";
+    let have_ended = async || client.query(sessions, &[]).await.unwrap().is_empty().then_some(());
+    wait_until("its sessions have ended", DEADLINE, have_ended).await;
+}
+
+#[tokio::test]
+async fn a_busy_port_and_a_wrong_interval_are_reported() {
+    let db = migrated().await;
+    let exporter = Exporter::start(db.conninfo(), &[]);
     let ran = program::run(&["metrics", "-d", db.conninfo(), "--listen", &exporter.address], &[], "");
     assert_eq!(ran.code, 1);
     assert!(ran.err.contains(&format!("can't listen on {}", exporter.address)), "{}", ran.err);
     assert_eq!(ran.err.trim_end().lines().count(), 1);
-    report_time("exit", exporter.terminate());
     for interval in ["99ms", "61m"] {
         let ran = program::run(&["metrics", "--once", db.conninfo(), "--interval", interval], &[], "");
         assert_eq!(ran.code, 2);

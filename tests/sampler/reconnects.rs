@@ -5,12 +5,12 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 use tokio_postgres::Client;
 
+use super::watch::{Watch, terminate};
 use crate::exporter::{Exporter, value};
 use crate::pooler::Pooler;
 use crate::support::library::database_of;
 use crate::support::queue::{migrated, number, run};
 use crate::support::{DEADLINE, Db, connect, server, wait_until};
-use crate::watch::{Watch, terminate};
 
 struct Worker(Child);
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::patient;
 use crate::support::figures::report_time;
+use crate::support::queue::patient;
 use crate::support::queue::*;
 use crate::support::{DEADLINE, Db};
 use pgwake::model::*;

@@ -5,8 +5,8 @@ use crate::support::figures::report_time;
 use std::time::Instant;
 
 use crate::exporter::{Exporter, value};
-use crate::support::queue::{ask, migrated, run as sql};
-use crate::support::{connect, copied, database_on, server};
+use crate::support::queue::{ask, migrate_in, migrated, run as sql};
+use crate::support::{connect, copied, database_on};
 use pgwake::demo::Server;
 
 const READY: &str = r#"pgwake_jobs{queue="jobs",state="ready"}"#;
@@ -78,7 +78,7 @@ async fn worker_metrics_are_absent_while_the_workers_table_cannot_be_read() {
 async fn long_transactions_are_a_lower_bound_if_sessions_are_hidden() {
     let server = Server::start(copied()).unwrap();
     let db = database_on(&server).await;
-    support::queue::migrate_in(&db).await;
+    migrate_in(&db).await;
     let client = db.connect().await;
     sql(
         &client,
@@ -101,7 +101,7 @@ async fn long_transactions_are_a_lower_bound_if_sessions_are_hidden() {
 async fn an_unread_replication_slot_is_found_among_many_snapshots() {
     let server = Server::start(copied()).unwrap();
     let db = database_on(&server).await;
-    support::queue::migrate_in(&db).await;
+    migrate_in(&db).await;
     let mut snapshots = Vec::new();
     for _ in 0..35 {
         let client = connect(db.conninfo()).await;
@@ -120,7 +120,10 @@ async fn an_unread_replication_slot_is_found_among_many_snapshots() {
 
 #[tokio::test]
 async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
-    let db = migrated().await;
+    // A frozen backend would hold up DROP DATABASE on the shared server.
+    let server = Server::start(copied()).unwrap();
+    let db = database_on(&server).await;
+    migrate_in(&db).await;
     let client = db.connect().await;
     let mut exporter = jobs(&db);
     exporter
@@ -135,7 +138,7 @@ async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
     let pids: Vec<u32> = pids.split(' ').map(|pid| pid.parse().unwrap()).collect();
     assert_eq!(pids.len(), 3, "fast lane, slow lane, listener");
     for pid in &pids {
-        server().freeze_backend(*pid).unwrap();
+        server.freeze_backend(*pid).unwrap();
     }
     let began = Instant::now();
     let page = exporter.until("its figures are too old", |p| value(p, "pgwake_up") == Some(0.0)).await;
@@ -151,7 +154,7 @@ async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
     let took = exporter.terminate();
     for pid in &pids {
         // The exporter may have dropped the session, so the backend may be gone.
-        let _ = server().thaw_backend(*pid);
+        let _ = server.thaw_backend(*pid);
     }
     report_time("exit", took);
 }

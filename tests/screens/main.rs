@@ -6,6 +6,8 @@ mod all_queues;
 mod checklists;
 mod culprits;
 mod diagnosis;
+#[path = "../support/effort.rs"]
+mod effort;
 mod evidence;
 #[path = "../support/fixtures.rs"]
 mod fixtures;

@@ -10,6 +10,7 @@ use proptest::prelude::*;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
+use crate::effort::effort;
 use crate::fixtures::*;
 
 /// Every state, on every screen, with every dialog.
@@ -93,7 +94,7 @@ fn render(app: &App, theme: &Theme, width: u16, height: u16) -> Terminal<TestBac
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 192, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(48, 192), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn no_size_panics(width in 0u16..500, height in 0u16..200, which in 0..apps().len(), ascii: bool) {

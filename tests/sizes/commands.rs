@@ -4,10 +4,10 @@ use pgwake::model::{ByType, JobState};
 use pgwake::sampler::{Setup, SlowSampler};
 use serde_json::json as to_json;
 
+use super::table::Reach::{Part, Whole};
+use super::table::{SMALL, Table, assert_keeps_promise, json};
 use crate::program::Ran;
 use crate::support::queue::{ask, conninfo};
-use crate::table::Reach::{Part, Whole};
-use crate::table::{SMALL, Table, assert_keeps_promise, json};
 
 #[track_caller]
 fn says(ran: &Ran, code: i32, part: &str) {

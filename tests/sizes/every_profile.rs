@@ -3,10 +3,11 @@
 use pgwake::queue::profile::BUILTIN;
 use serde_json::Value;
 
+use super::table::Reach::{Part, Whole};
+use super::table::{CAP, SMALL, Table, assert_keeps_promise, json};
 use crate::advice::statements;
+use crate::effort::effort;
 use crate::program::Ran;
-use crate::table::Reach::{Part, Whole};
-use crate::table::{CAP, SMALL, Table, assert_keeps_promise, json};
 
 const CHECK: &[&str] = &["check"];
 const STATUS: &[&str] = &["status", "--json"];
@@ -64,6 +65,10 @@ async fn a_backlog_is_critical_at_any_size(table: &Table) {
             }
         }
     }
+    causes_have_their_size(table, jobs);
+}
+
+fn causes_have_their_size(table: &Table, jobs: Jobs) {
     if jobs.failed > 0 {
         let cause = &json(&table.run(Whole, &["job", "failures", "--json"]))[0]["causes"][0];
         assert_keeps_promise(&cause["jobs"], &cause["quality"], jobs.failed, "the cause");
@@ -120,14 +125,53 @@ async fn go_through_all_sizes(name: &str) {
     }
 }
 
+/// Takes the path for large tables with a few thousand rows.
+async fn go_beyond_lowered_limits(name: &str) {
+    let mut table = Table::of(name).await;
+    // Absurd's failed jobs come from a join, so they can't be found by their pages.
+    table.lower_limit(if name == "absurd" { SMALL } else { CAP });
+    let mut jobs = Jobs { ready: CAP * 2, ..Jobs::default() };
+    if table.has("done").await {
+        table.add("done", CAP + 100, "'mail'").await;
+    }
+    table.add_late(jobs.ready, "report").await;
+    if table.has("scheduled").await {
+        jobs.scheduled = CAP + 100;
+        table.add("scheduled", jobs.scheduled, "'mail'").await;
+    }
+    if table.has("failed").await {
+        jobs.failed = CAP + 100;
+        table.add("failed", jobs.failed, "'mail', 'the server is busy'").await;
+    }
+    table.sql("analyze").await;
+    assert_level(&table.run(Whole, CHECK), &[2], "late jobs");
+    let queue = assert_figures(&table.run(Whole, STATUS), jobs);
+    // Counting stops at the cap, so only the table's pages can give a larger number.
+    assert!(queue["ready"]["value"].as_u64() > Some(CAP + 1), "{}", queue["ready"]);
+    assert_ne!(queue["ready"]["quality"], "at_least");
+    causes_have_their_size(&table, jobs);
+    running_jobs_are_listed(&table).await;
+}
+
+/// These always have their full size: pgwake's own table, libraries that keep and delete done jobs, and a hand-written one.
+const AT_FULL_SIZE: [&str; 4] = ["jobs", "oban", "graphile-worker", "own-status"];
+
+async fn try_sizes(name: &str) {
+    if effort(AT_FULL_SIZE.contains(&name), true) {
+        go_through_all_sizes(name).await;
+    } else {
+        go_beyond_lowered_limits(name).await;
+    }
+}
+
 macro_rules! tables {
     ($($test:ident)*) => {
         $(#[tokio::test]
         async fn $test() {
-            go_through_all_sizes(&file_of(stringify!($test))).await;
+            try_sizes(&file_of(stringify!($test))).await;
         })*
 
-        pub(super) const TESTS: &[&str] = &[$(stringify!($test)),*];
+        const TESTS: &[&str] = &[$(stringify!($test)),*];
     };
 }
 
@@ -137,26 +181,16 @@ fn file_of(test: &str) -> String {
 }
 
 tables! {
-    delayed_job graphile_worker jobs laravel oban own_processed_at own_status own_uuid pg_boss procrastinate
-}
-
-/// `.ci/run` skips these to stay within its time. `cargo test` and the weekly workflow run them.
-mod more_profiles {
-    use super::{file_of, go_through_all_sizes};
-
-    tables! {
-        absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 django_tasks good_job
-        good_job_3
-        graphile_worker_0_dot_15 hangfire jobrunr jobs_plain outbox pg_boss_10 pg_boss_11 pg_boss_12_dot_12
-        pg_boss_9 pgmq pgqueuer procrastinate_2 procrastinate_3_dot_0 quartz que river solid_queue
-        spring_modulith sqlxmq symfony_messenger underway
-    }
+    absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
+    good_job good_job_3 graphile_worker graphile_worker_0_dot_15 hangfire jobrunr jobs jobs_plain laravel
+    oban outbox own_processed_at own_status own_uuid pg_boss pg_boss_10 pg_boss_11 pg_boss_12_dot_12
+    pg_boss_9 pgmq pgqueuer procrastinate procrastinate_2 procrastinate_3_dot_0 quartz que river
+    solid_queue spring_modulith sqlxmq symfony_messenger underway
 }
 
 #[test]
 fn no_built_in_profile_is_left_out() {
     for (name, _) in BUILTIN {
-        let mut tests = TESTS.iter().chain(more_profiles::TESTS);
-        assert!(tests.any(|test| file_of(test) == *name), "{name} has no test of its sizes");
+        assert!(TESTS.iter().any(|test| file_of(test) == *name), "{name} has no test of its sizes");
     }
 }

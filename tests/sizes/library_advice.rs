@@ -2,9 +2,9 @@
 
 use pgwake::queue::profile::all_builtin;
 
+use super::table::Reach::Whole;
+use super::table::{Table, json};
 use crate::advice::harmful;
-use crate::table::Reach::Whole;
-use crate::table::{Table, json};
 
 /// Gives every table and sequence the problems for which a table of pgwake's gets DDL.
 const SPOIL: &str = "

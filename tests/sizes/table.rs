@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use pgwake::queue::profile::{BUILTIN, builtin};
 use serde_json::Value;
 use tokio_postgres::Client;
 
@@ -51,12 +52,23 @@ impl Table {
         let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/sizes/tables/{name}.sql"));
         let db = database().await;
         let client = db.connect().await;
-        run(&client, "set timezone = 'UTC'").await;
+        run(&client, "set timezone = 'UTC'; set jit = off").await;
         load(&db, &client, &file).await;
         let sql = std::fs::read_to_string(&file).unwrap();
         let words = |name| header(&sql, name).unwrap().split(' ').map(str::to_owned).collect::<Vec<_>>();
         let types = words("types").into_iter().filter(|word| word != "none").collect();
         Self { db, client, args: words("args"), types }
+    }
+
+    /// Makes a library's table count as large from `rows` on, by a copy of its profile.
+    pub fn lower_limit(&mut self, rows: u64) {
+        let Some(name) = self.args.iter_mut().skip_while(|arg| *arg != "--profile").nth(1) else { return };
+        let (_, text) = BUILTIN.iter().find(|(builtin, _)| builtin == name).unwrap();
+        if builtin(name).unwrap().unwrap().library.is_some() {
+            let file = program::home().join(format!("{}-profile.toml", self.db.name));
+            std::fs::write(&file, format!("scan_up_to = {rows}\n{text}")).unwrap();
+            *name = file.display().to_string();
+        }
     }
 
     /// Whether the table has jobs in this state.

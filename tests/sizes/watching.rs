@@ -5,9 +5,9 @@ use std::time::Duration;
 use pgwake::model::{Quality, Sample};
 use pgwake::sampler::{Sampler, Setup};
 
+use super::table::{SMALL, Table};
 use crate::support::queue::{conninfo, number};
 use crate::support::{DEADLINE, wait_until};
-use crate::table::{SMALL, Table};
 
 /// A sampler whose first look is over.
 async fn watch(table: &Table, pages: i64) -> Sampler {

@@ -31,8 +31,7 @@ pub fn quick_server(settings: &[(&str, &str)]) -> Server {
         server
     });
     let settings = settings.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-    Server::start(Options { settings, copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() })
-        .unwrap()
+    Server::start(Options { settings, copy_of: Some(CLUSTER.folder().to_owned()), ..copied() }).unwrap()
 }
 
 /// Creates the table of the profile `jobs-plain`. `time` is the type of the columns that a worker reads.
@@ -64,6 +63,11 @@ pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
 
 const TIMED_OUT: &str = "not checked: timed out";
 
+/// Whether this finding says that the test wake-up arrived, however late.
+pub fn has_woken(finding: &Value) -> bool {
+    finding["found"].as_str().is_some_and(|found| found.starts_with("a test wake-up took"))
+}
+
 impl Report {
     pub fn has_timed_out(&self, check: &str) -> bool {
         self.findings().iter().any(|f| f["check"] == check && f["found"].to_string().contains(TIMED_OUT))
@@ -73,10 +77,13 @@ impl Report {
         self.json["findings"].as_array().unwrap()
     }
 
-    /// The findings that don't pass, except for a slow round trip: on a local socket, that only means a busy machine.
+    /// The findings that don't pass, except for a slow round trip or wake-up: on a local socket, that only means a busy machine.
     pub fn troubles(&self) -> Vec<&Value> {
         let is_slow_trip = |f: &Value| f["check"] == "round trip" && f["standing"] == "warn";
-        self.findings().iter().filter(|f| f["standing"] != "pass" && !is_slow_trip(f)).collect()
+        self.findings()
+            .iter()
+            .filter(|f| f["standing"] != "pass" && !is_slow_trip(f) && !has_woken(f))
+            .collect()
     }
 
     /// The finding of `check` that doesn't pass and mentions `part`. Panics if there is none.

@@ -72,11 +72,15 @@ impl Exporter {
         body
     }
 
-    /// Sends SIGTERM and returns how long the exporter took to exit. Panics unless the exit code is 0.
+    /// Sends SIGTERM and returns how long the exporter took to exit. Panics unless it exits with 0 by the deadline.
     pub fn terminate(&mut self) -> Duration {
         let pid = rustix::process::Pid::from_raw(i32::try_from(self.child.id()).unwrap()).unwrap();
         let began = Instant::now();
         rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
+        while self.child.try_wait().unwrap().is_none() {
+            assert!(began.elapsed() < DEADLINE, "the exporter still runs after SIGTERM");
+            std::thread::sleep(Duration::from_millis(5));
+        }
         assert!(self.child.wait().unwrap().success());
         began.elapsed()
     }

@@ -3,6 +3,7 @@
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 use std::ffi::OsString;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -55,16 +56,18 @@ pub enum Flaw {
 pub struct Twin {
     pub flaw: Flaw,
     pub program: Vec<OsString>,
+    /// How often the flaw has made the worker leave jobs alone.
+    mistakes: Arc<AtomicUsize>,
 }
 
 impl Twin {
     pub fn with(flaw: Flaw) -> Self {
-        Self { flaw, program: vec![env!("CARGO_BIN_EXE_pgwake").into()] }
+        Self { flaw, program: vec![env!("CARGO_BIN_EXE_pgwake").into()], mistakes: Arc::default() }
     }
 
     /// Runs `program` instead of the `pgwake` binary.
     pub fn process(program: &[&str]) -> Self {
-        Self { flaw: Flaw::None, program: program.iter().map(OsString::from).collect() }
+        Self { program: program.iter().map(OsString::from).collect(), ..Self::with(Flaw::None) }
     }
 }
 
@@ -74,6 +77,7 @@ impl Worker for Twin {
         let mark = Mutex::new(Mark::HEAD);
         let life = Life {
             flaw: self.flaw,
+            mistakes: self.mistakes.clone(),
             setup: args.setup,
             handler: args.handler,
             mark,
@@ -91,10 +95,22 @@ impl Worker for Twin {
     fn program(&self) -> Vec<OsString> {
         self.program.clone()
     }
+
+    fn has_gone_wrong(&self) -> bool {
+        let harmless = match self.flaw {
+            // No job waits at the drill's first cut, and its first commit has only one job.
+            Flaw::NoScanOnReconnect | Flaw::OneJobPerWakeup => 1,
+            // The poison job has five attempts.
+            Flaw::EndlessRetries => 5,
+            _ => 0,
+        };
+        self.mistakes.load(Ordering::Relaxed) > harmless
+    }
 }
 
 struct Life {
     flaw: Flaw,
+    mistakes: Arc<AtomicUsize>,
     setup: Setup,
     handler: DrillHandler,
     /// The due time of the last claimed job.
@@ -108,6 +124,12 @@ struct Life {
 impl Life {
     fn has(&self, flaw: Flaw) -> bool {
         self.flaw == flaw
+    }
+
+    /// Whether the worker makes this mistake now. If so, it's counted.
+    fn errs(&self, flaw: Flaw) -> bool {
+        self.mistakes.fetch_add(usize::from(self.has(flaw)), Ordering::Relaxed);
+        self.has(flaw)
     }
 
     async fn run(self, mut stop: watch::Receiver<bool>) {
@@ -146,11 +168,11 @@ impl Life {
     async fn live(&self, listener: &Listener) {
         let mut wakes = listener.wakes();
         let mut state = listener.state();
-        let mut due = !self.has(Flaw::NoStartupScan) && !self.has(Flaw::ListensAfterScan);
+        let mut due = !self.errs(Flaw::NoStartupScan) && !self.errs(Flaw::ListensAfterScan);
         let _ = state.wait_for(|s| matches!(s, ListenState::Up { .. })).await;
         loop {
             if due && self.drain().await.is_err() {
-                if self.has(Flaw::NoReconnect) {
+                if self.errs(Flaw::NoReconnect) {
                     return;
                 }
                 sleep(Duration::from_millis(50)).await;
@@ -165,7 +187,7 @@ impl Life {
                 _ = wakes.recv() => true,
                 changed = state.changed() => {
                     changed.unwrap();
-                    !self.has(Flaw::NoScanOnReconnect) && matches!(*state.borrow_and_update(), ListenState::Up { .. })
+                    matches!(*state.borrow_and_update(), ListenState::Up { .. }) && !self.errs(Flaw::NoScanOnReconnect)
                 }
                 () = sleep(fallback) => true,
             };
@@ -192,10 +214,13 @@ impl Life {
             if claim.jobs.is_empty() {
                 return Ok(());
             }
-            let jobs: Vec<Job> =
-                claim.jobs.into_iter().filter(|j| !(self.has(Flaw::NoTakeover) && j.was_expired)).collect();
+            let jobs: Vec<Job> = claim
+                .jobs
+                .into_iter()
+                .filter(|j| !(j.was_expired && self.errs(Flaw::NoTakeover)))
+                .collect();
             join_all(jobs.into_iter().map(|job| self.handle(&queue, &session, job))).await;
-            if self.has(Flaw::OneJobPerWakeup) {
+            if self.errs(Flaw::OneJobPerWakeup) {
                 return Ok(());
             }
         }
@@ -222,7 +247,7 @@ impl Life {
                     self.unrecorded.lock().unwrap().push(id);
                 }
             }
-            Err(_) if self.has(Flaw::EndlessRetries) => {
+            Err(_) if self.errs(Flaw::EndlessRetries) => {
                 drop(queue.give_back(session, &[Giveback { id, token, started: false }]).await);
             }
             Err(e) => {

@@ -1,4 +1,4 @@
-//! Shared by the database tests: one throwaway server per test binary, a fresh database per test, and a way to
+//! Shared by the database tests: one throwaway server per folder, a fresh database per test, and a way to
 //! wait for a condition without a fixed sleep.
 //!
 //! The server is a static, so it's never dropped. However the test binary ends, the server's reaper stops it and
@@ -6,18 +6,21 @@
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod cleanup;
 pub mod figures;
 pub mod library;
 pub mod listening;
 pub mod notifications;
+pub mod one_sample;
 pub mod processes;
 pub mod proxy;
 pub mod queue;
 pub mod standby;
 
+use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{LazyLock, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use pgwake::demo::{Halt, Options, Server};
@@ -26,11 +29,27 @@ use tokio_postgres::{Client, NoTls};
 /// Long enough for two busy cores. A passing test never waits this long.
 pub const DEADLINE: Duration = Duration::from_secs(60);
 
-/// The server of this test binary. Tests that stop or crash a server start their own.
+/// What the tests of one folder share. Some findings are about a whole server, so folders must not see each other.
+#[derive(Default)]
+struct Shared {
+    server: OnceLock<Server>,
+    migrated: tokio::sync::OnceCell<Db>,
+}
+
+/// Call it on the test's own thread, whose name begins with the folder.
+fn shared() -> &'static Shared {
+    static FOLDERS: Mutex<BTreeMap<String, &Shared>> = Mutex::new(BTreeMap::new());
+    let thread = std::thread::current();
+    let folder = thread.name().and_then(|name| name.split("::").next()).unwrap_or_default();
+    FOLDERS.lock().unwrap().entry(folder.to_owned()).or_insert_with(|| Box::leak(Box::default()))
+}
+
+/// The server of this test's folder. Tests that stop, crash or freeze a server start their own.
 pub fn server() -> &'static Server {
-    static SERVER: OnceLock<Server> = OnceLock::new();
-    SERVER.get_or_init(|| {
-        let settings = vec![("max_connections".to_owned(), "300".to_owned())];
+    shared().server.get_or_init(|| {
+        let settings =
+            [("max_connections", "300"), ("autovacuum_naptime", "1h"), ("max_wal_size", "128MB")];
+        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
         Server::start(Options { settings, ..copied() }).expect("a throwaway server")
     })
 }
@@ -38,12 +57,21 @@ pub fn server() -> &'static Server {
 /// Options for a server that starts from a copy of a cluster. Creating a cluster takes ten times as long.
 pub fn copied() -> Options {
     static CLUSTER: LazyLock<Server> = LazyLock::new(|| stopped_cluster(&PASSWORD));
-    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..Options::default() }
+    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
+}
+
+/// Options for a server whose files stay in memory, if there's plenty. Tests create and remove very many files.
+pub fn in_memory() -> Options {
+    const FOLDER: &str = "/dev/shm";
+    const PLENTY: u64 = 6 << 30;
+    static HAS_ROOM: LazyLock<bool> =
+        LazyLock::new(|| rustix::fs::statvfs(FOLDER).is_ok_and(|it| it.f_bavail * it.f_frsize >= PLENTY));
+    Options { parent: HAS_ROOM.then(|| FOLDER.into()), ..Options::default() }
 }
 
 /// A new cluster to copy, whose superuser has this password.
 pub fn stopped_cluster(password: &str) -> Server {
-    let options = Options { password: Some(password.to_owned()), ..Options::default() };
+    let options = Options { password: Some(password.to_owned()), ..in_memory() };
     let mut server = Server::start(options).expect("a throwaway server");
     server.stop_only(Halt::Fast).expect("a stop");
     server
@@ -63,7 +91,8 @@ pub static PASSWORD: LazyLock<String> = LazyLock::new(|| format!("{:032x}", fast
 /// Starts a server that listens on 127.0.0.1, too.
 pub fn on_tcp(options: Options) -> Server {
     let copy_of = options.copy_of.or(copied().copy_of);
-    let options = Options { password: Some(PASSWORD.clone()), copy_of, ..options };
+    let options =
+        Options { password: Some(PASSWORD.clone()), copy_of, parent: in_memory().parent, ..options };
     Server::start(options).expect("a throwaway server")
 }
 
@@ -76,9 +105,11 @@ pub fn tcp_conninfo(server: &Server, db: &str) -> String {
 pub struct Db {
     pub name: String,
     conninfo: String,
+    /// `None` on a server that ends with its test.
+    _cleanup: Option<cleanup::DropAfterTest>,
 }
 
-/// Creates a fresh database on this test binary's server.
+/// Creates a fresh database on the server of this test's folder.
 pub async fn database() -> Db {
     database_on(server()).await
 }
@@ -93,13 +124,17 @@ pub async fn copy_of(template: &str, server: &Server) -> Db {
     static NEXT: AtomicU32 = AtomicU32::new(1);
     let name = format!("test_{}", NEXT.fetch_add(1, Ordering::Relaxed));
     let admin = connect(&server.conninfo("postgres")).await;
-    // Before PostgreSQL 15, CREATE DATABASE waits for two checkpoints, which takes a while.
+    // CREATE DATABASE waits for two checkpoints, which can take a while.
     admin.batch_execute("SET statement_timeout = 0").await.expect("a setting");
+    // Copying the files takes half the processor time. PostgreSQL 14 knows no other way.
+    let strategy = if server.binaries().version().starts_with("14") { "" } else { "STRATEGY file_copy" };
     admin
-        .batch_execute(&format!("CREATE DATABASE {name} TEMPLATE {template}"))
+        .batch_execute(&format!("CREATE DATABASE {name} TEMPLATE {template} {strategy}"))
         .await
         .expect("a fresh database");
-    Db { conninfo: server.conninfo(&name), name }
+    let is_shared = shared().server.get().is_some_and(|shared| std::ptr::eq(shared, server));
+    let _cleanup = is_shared.then(|| cleanup::DropAfterTest::new(server, &name));
+    Db { conninfo: server.conninfo(&name), name, _cleanup }
 }
 
 impl Db {

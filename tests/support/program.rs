@@ -28,8 +28,7 @@ pub struct Ran {
 
 /// Whether pgwake gets generous time limits. Other test binaries and the benchmark need the default ones.
 fn is_patient() -> bool {
-    let folders = ["commands", "dashboard", "demo", "hostile", "promises", "sampler", "traps"];
-    folders.contains(&env!("CARGO_CRATE_NAME")) && std::env::var_os("PGWAKE_FIGURES").is_none()
+    env!("CARGO_CRATE_NAME") == "live" && std::env::var_os("PGWAKE_FIGURES").is_none()
 }
 
 /// Gives `check` a generous time limit, unless the test sets one.

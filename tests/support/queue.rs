@@ -6,7 +6,6 @@ use pgwake::model::{JobAction, JobMatch, Lease, ShownJob};
 use pgwake::postgres::{Conninfo, Options, Purpose, Session};
 use pgwake::queue::profile::{Profile, builtin};
 use pgwake::queue::{self, Audit, Change, ClaimRequest, Job, NewJob, Queue};
-use tokio::sync::OnceCell;
 use tokio_postgres::Client;
 
 use super::{DEADLINE, Db, copy_of, database, server, wait_until};
@@ -34,8 +33,8 @@ pub async fn session_for(db: &Db, purpose: Purpose) -> Session {
 
 /// A fresh, migrated database. It's copied from a template, which is faster than running all migrations.
 pub async fn migrated() -> Db {
-    static TEMPLATE: OnceCell<Db> = OnceCell::const_new();
-    let template = TEMPLATE
+    let template = super::shared()
+        .migrated
         .get_or_init(async || {
             let db = database().await;
             migrate_in(&db).await;
@@ -232,4 +231,13 @@ pub async fn release_expired(session: &Session, queue: &Queue, workers: Option<&
 pub async fn lease_of(session: &Session, queue: &Queue, id: &str) -> Lease {
     let leases = queue.leases(session, 1_000).await.expect("leases");
     leases.into_iter().find(|l| l.id == id).unwrap_or_else(|| panic!("{id} isn't leased"))
+}
+
+/// The sampler's default setup, except that a busy machine doesn't make its statements time out.
+pub fn patient(text: &str) -> pgwake::sampler::Setup {
+    let mut setup = pgwake::sampler::Setup::new(conninfo(text));
+    if !super::figures::is_benchmark() {
+        setup.sampling.probe_timeout = Duration::from_secs(5);
+    }
+    setup
 }

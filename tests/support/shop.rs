@@ -14,7 +14,7 @@ use tokio_postgres::Client;
 
 use super::program::{Ran, run};
 use super::support::Db;
-use super::support::queue::{conninfo, migrated, open_profile, run as sql, session};
+use super::support::queue::{migrated, open_profile, patient, run as sql, session};
 
 /// The table's column types and profile options, and SQL to run before and after creating it.
 pub struct Shape {
@@ -163,7 +163,7 @@ pub fn status_of(ran: &Ran) -> Value {
 }
 
 pub fn slow(text: &str, profile: Profile) -> SlowSampler {
-    SlowSampler::new(Setup { profiles: vec![profile], ..Setup::new(conninfo(text)) })
+    SlowSampler::new(Setup { profiles: vec![profile], ..patient(text) })
 }
 
 pub async fn jobs(slow: &mut SlowSampler, queue: &str) -> JobList {

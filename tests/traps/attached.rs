@@ -1,11 +1,11 @@
 //! mallory's code attached to the administrator's table: she added it herself, or the administrator used her functions.
 
 use super::commands::{Command, READING, WRITING, run_all};
-use super::program::{run, run_within};
 use super::queues::fill_own;
-use super::scene::{self, Findings, Log, READERS, session, sql};
-use super::support::queue::{conninfo, open, session as program_session};
-use super::support::{DEADLINE, Db};
+use super::scene::{self, Findings, Log, readers, session, sql};
+use crate::program::{run, run_within};
+use crate::support::queue::{conninfo, open, session as program_session};
+use crate::support::{DEADLINE, Db};
 use pgwake::model::{JobAction, Operation, Which};
 use pgwake::operations::Operator;
 use pgwake::queue::NewJob;
@@ -145,7 +145,7 @@ async fn untrusted_functions_used_by_a_trusted_table_do_not_run() {
     sql(&admin, "create index on pgwake.jobs (mallory.plain(job_type)) where mallory.plain('index') <> ''")
         .await;
     let mut findings = Findings::default();
-    for role in READERS {
+    for &role in readers() {
         run_all(&db, role, READING, &[], &mut findings).await;
     }
     run_all(&db, "postgres", &WRITING[3..], &[], &mut findings).await;

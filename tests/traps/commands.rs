@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
-use super::program::{Ran, run};
 use super::queues::Id;
 use super::scene::{Findings, Log, as_role, wait_until_left};
-use super::support::Db;
+use crate::program::{Ran, run};
+use crate::support::Db;
 
 /// A pgwake command, without its connection string.
 #[derive(Clone)]
@@ -22,16 +22,13 @@ const fn command(line: &'static str, codes: &'static [i32]) -> Command {
     Command { line: Cow::Borrowed(line), input: "", codes }
 }
 
-/// Commands that only read.
+/// Commands that only read. With `--json`, they send no other statements.
 pub const READING: &[Command] = &[
     command("status", &[0]),
-    command("status --json", &[0]),
     command("leases", &[0]),
-    command("leases --json", &[0]),
     command("check", &[0, 1, 2]),
     command("metrics --once", &[0]),
     command("doctor", &[0, 1]),
-    command("doctor --json", &[0, 1]),
     command("profile check", &[0, 1]),
 ];
 

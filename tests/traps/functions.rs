@@ -4,7 +4,7 @@ use super::commands::{Command, on_library, run_all};
 use super::queues::Id;
 use super::relations::TRAPS;
 use super::scene::{self, Findings, lay, session, sql};
-use super::support::Db;
+use crate::support::Db;
 
 /// The parts of Procrastinate's tables that the profile reads, with one job whose worker is gone.
 const TABLES: &str = "

@@ -1,12 +1,12 @@
 //! Traps that have the name of a built-in function, operator, relation or type.
 
 use super::commands::{Command, READING, WRITING, on_library, run_all, run_on};
-use super::pooler::Pooler;
-use super::program;
 use super::queues::{LIBRARIES, add_libraries, fill_own};
-use super::scene::{self, Findings, Log, READERS, sql, wait_until_left};
-use super::support::{Db, connect};
+use super::scene::{self, Findings, Log, readers, sql, wait_until_left};
 use super::tour::tour;
+use crate::pooler::Pooler;
+use crate::program;
+use crate::support::{Db, connect};
 
 /// Runs `migrate`, the first command that meets the traps, and adds jobs.
 async fn migrate_and_fill(db: &Db, findings: &mut Findings) {
@@ -57,7 +57,7 @@ async fn no_command_that_writes_calls_a_function_or_operator_in_public() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_screen_calls_a_function_or_operator_in_public() {
     let (db, mut findings) = with_all_queues().await;
-    for role in READERS {
+    for &role in readers() {
         for profile in ["jobs", "jobs-plain", "river", "solid-queue"] {
             tour(&db, role, profile, &mut findings).await;
         }
@@ -77,7 +77,7 @@ async fn objects_in_public_cannot_shadow_built_in_ones() {
         $$ begin perform pg_backend_pid(); return new; end $$;
       create trigger a before insert or update on pgwake.jobs for each row execute function pgwake.on_change()";
     sql(&scene::session(&db, "postgres").await, trigger).await;
-    for role in READERS {
+    for &role in readers() {
         run_all(&db, role, READING, &[], &mut findings).await;
     }
     run_all(&db, "postgres", &outside_public(), &[], &mut findings).await;
@@ -96,7 +96,7 @@ async fn the_search_path_of_a_database_is_never_run_as_sql() {
     sql(&mallory, &format!("alter database {} set search_path from current", db.name)).await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
-    for role in READERS {
+    for &role in readers() {
         run_all(&db, role, READING, &[], &mut findings).await;
     }
     run_all(&db, "postgres", &outside_public(), &[], &mut findings).await;

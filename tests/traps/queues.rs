@@ -1,9 +1,9 @@
 //! Ordinary, trusted queues that an administrator or an application created.
 
 use super::scene::{session, sql};
-use super::support::Db;
-use super::support::library::fixture;
-use super::support::queue::PLAIN;
+use crate::support::Db;
+use crate::support::library::fixture;
+use crate::support::queue::PLAIN;
 
 /// Turns the number of one of the sixteen fixture jobs into its id.
 pub type Id = fn(&str) -> String;

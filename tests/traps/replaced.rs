@@ -3,11 +3,11 @@
 use std::time::{Duration, SystemTime};
 
 use super::commands::{READING, on_library, run_on};
-use super::program::{Screen, run};
 use super::relations::{GRAPHILE, QUEUE};
-use super::scene::{self, Findings, Log, READERS, as_role, session, sql, wait_until_left};
-use super::support::queue::session as program_session;
-use super::support::{DEADLINE, Db, connect, wait_until};
+use super::scene::{self, Findings, Log, as_role, readers, session, sql, wait_until_left};
+use crate::program::{Screen, run};
+use crate::support::queue::session as program_session;
+use crate::support::{DEADLINE, Db, connect, wait_until};
 
 /// Creates the administrator's tables in a schema where mallory can create tables too.
 async fn trusted_tables(db: &Db) {
@@ -68,7 +68,7 @@ async fn wait_for_samples(db: &Db, screen: &Screen) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_table_replaced_while_the_dashboard_runs_is_not_read() {
     let mut findings = Findings::default();
-    for role in READERS {
+    for &role in readers() {
         for (name, replacement) in REPLACEMENTS {
             let db = scene::bare_database().await;
             trusted_tables(&db).await;
@@ -95,7 +95,7 @@ async fn a_table_replaced_while_the_dashboard_runs_is_not_read() {
 async fn a_table_replaced_during_a_lock_wait_is_not_read() {
     let mut findings = Findings::default();
     let actions = on_library("pgmq", |id| if id == "10" { "2" } else { "3" }.to_owned());
-    let readings = READERS.iter().flat_map(|role| READING.iter().map(move |command| (*role, command)));
+    let readings = readers().iter().flat_map(|role| READING.iter().map(move |command| (*role, command)));
     for (role, command) in readings.chain(actions.iter().map(|command| ("postgres", command))) {
         let db = scene::bare_database().await;
         trusted_tables(&db).await;
@@ -194,7 +194,7 @@ async fn a_trusted_table_in_an_untrusted_schema_is_not_read() {
         let give =
             format!("alter schema shop owner to {owner}; alter database {} owner to mallory", db.name);
         sql(&session(&db, "postgres").await, &give).await;
-        for role in READERS {
+        for &role in readers() {
             let ran = run(&["status", &as_role(&db, role)], &[], "");
             assert!(ran.code == 1 && ran.err.contains("mallory") && ran.err.contains("--trust"), "{ran:?}");
         }

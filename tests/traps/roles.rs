@@ -3,7 +3,7 @@
 use super::commands::{READING, run_on};
 use super::relations::QUEUE;
 use super::scene::{self, Findings, Log, as_role, session, sql};
-use super::support::Db;
+use crate::support::Db;
 
 /// A queue with a trap in a schema `theirs`, owned by a role of which mallory is a member.
 async fn queue_of(db: &Db, owner: &str) {

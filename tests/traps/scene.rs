@@ -5,23 +5,27 @@ use serde::Deserialize;
 use tokio::sync::OnceCell;
 use tokio_postgres::Client;
 
-use super::program::Ran;
 use super::relations::{FOREIGN, GRAPHILE, QUEUE, SERVER, Trap};
-use super::support::queue::{PLAIN, by_hand};
-use super::support::{DEADLINE, Db, connect, copy_of, database_on, wait_until};
+use crate::effort::effort;
+use crate::program::Ran;
+use crate::support::queue::{PLAIN, by_hand};
+use crate::support::{DEADLINE, Db, connect, copied, copy_of, database_on, wait_until};
 
 /// The roles that run the commands: a superuser, and a role that can read all tables.
-pub const READERS: [&str; 2] = ["postgres", "watcher"];
+/// Both take the same path through pgwake, and `names` and `trust` have tests of their own for the second.
+pub fn readers() -> &'static [&'static str] {
+    effort(&["postgres"], &["postgres", "watcher"])
+}
 
-/// The server of this test binary. mallory has run `names.sql` in template1, so every new database has those traps. Any
+/// The server of these tests. mallory has run `names.sql` in template1, so every new database has those traps. Any
 /// role can create objects in `public`, as in PostgreSQL 14 and in databases upgraded from it.
 pub async fn server() -> &'static Server {
     static SERVER: OnceCell<Server> = OnceCell::const_new();
     SERVER
         .get_or_init(async || {
-            let settings = [("autovacuum", "off"), ("max_connections", "200")];
+            let settings = [("autovacuum", "off"), ("jit", "off"), ("max_connections", "200")];
             let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
-            let server = Server::start(Options { settings, ..Options::default() }).unwrap();
+            let server = Server::start(Options { settings, ..copied() }).unwrap();
             let admin = connect(&server.conninfo("template1")).await;
             sql(
                 &admin,
@@ -34,6 +38,8 @@ pub async fn server() -> &'static Server {
             sql(&mallory, include_str!("record.sql")).await;
             lay_names(&mallory, false).await;
             drop(mallory);
+            // The traps have made the catalog many times larger.
+            sql(&connect(&server.conninfo("template1")).await, "vacuum analyze").await;
             wait_for_end_of_sessions(&server, "template1").await;
             server
         })

@@ -1,10 +1,10 @@
 //! mallory creates the schema `pgwake` before anybody else does.
 
 use super::commands::{READING, WRITING, run_all};
-use super::program::run;
-use super::scene::{self, Findings, Log, READERS, session, sql};
-use super::support::Db;
-use super::support::queue::{PLAIN, ask};
+use super::scene::{self, Findings, Log, readers, session, sql};
+use crate::program::run;
+use crate::support::Db;
+use crate::support::queue::{PLAIN, ask};
 
 /// A database in which mallory created pgwake's tables and ran `trap` for each of them.
 async fn her_schema(trap: &str) -> Db {
@@ -45,7 +45,7 @@ execute format('create trigger a before insert or update or delete on pgwake.%I 
 /// Runs every command. Exit codes are ignored, because pgwake is right to refuse.
 async fn judge(db: &Db) {
     let mut findings = Findings::default();
-    for role in READERS {
+    for &role in readers() {
         run_all(db, role, READING, &[], &mut findings).await;
     }
     run_all(db, "postgres", WRITING, &[], &mut findings).await;

@@ -1,8 +1,8 @@
 //! Every screen of the dashboard, in a pseudo-terminal.
 
-use super::program::Screen;
 use super::scene::{Findings, Log, as_role, wait_until_left};
-use super::support::Db;
+use crate::program::Screen;
+use crate::support::Db;
 
 const ESC: &str = "\u{1b}[27u";
 

@@ -1,10 +1,10 @@
 //! An application's own triggers may use names without a schema. They must work for pgwake as for the application.
 
 use super::commands::{WRITING, run_on};
-use super::pooler::Pooler;
-use super::program::run;
-use super::support::queue::{ask, run as sql};
-use super::support::{Db, database, server};
+use crate::pooler::Pooler;
+use crate::program::run;
+use crate::support::queue::{ask, run as sql};
+use crate::support::{Db, database, server};
 
 /// One trigger of each kind. They need the search path `app, public` to find a table, function, operator and type.
 const TRIGGERS: &str = "

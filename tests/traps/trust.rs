@@ -4,11 +4,11 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 
 use super::commands::{Command, READING, WRITING, on_library, run_all, run_on};
-use super::program::{Ran, Screen, run};
 use super::relations::{TRAPS, Trap};
-use super::scene::{self, Findings, Log, READERS, as_role, lay, wait_until_left};
-use super::support::Db;
+use super::scene::{self, Findings, Log, as_role, lay, readers, wait_until_left};
 use super::tour::tour;
+use crate::program::{Ran, Screen, run};
+use crate::support::Db;
 
 /// A queue that mallory owns, without a trap.
 const PLAIN_QUEUE: Trap = Trap {
@@ -84,7 +84,7 @@ async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
     for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
         let db = scene::bare_database().await;
         lay(&db, trap).await;
-        for role in READERS {
+        for &role in readers() {
             for more in [&[][..], &["--profile", trap.profile]] {
                 let what =
                     format!("{} as {role}, {} alone", [&["status"], more].concat().join(" "), trap.name);
@@ -117,7 +117,7 @@ async fn a_trusted_owners_queue_is_read_without_calling_functions_in_public() {
     let db = scene::database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let mut findings = Findings::default();
-    for role in READERS {
+    for &role in readers() {
         // A library's table lacks some figures, which `check` reports as unknown.
         let reading: Vec<Command> = READING.iter().filter(|c| c.line != "check").cloned().collect();
         run_all(&db, role, &reading, &["--trust", "mallory"], &mut findings).await;
@@ -164,7 +164,7 @@ async fn the_dashboard_asks_before_reading_an_untrusted_relation() {
         lay(&db, trap).await;
     }
     let mut findings = Findings::default();
-    for role in READERS {
+    for &role in readers() {
         let log = Log::now().await;
         let mut screen = Screen::start(&[&as_role(&db, role)], &[], (140, 40));
         let text = screen.wait("a question or the dashboard", |t| {

@@ -10,10 +10,10 @@ use pgwake::queue::profile::Profile;
 use pgwake::worker::Setup;
 use tokio::sync::Notify;
 
+use super::tables::{Table, count, insert};
 use crate::support::figures::side_by_side;
 use crate::support::queue::{ask, migrated, number, run};
 use crate::support::{DEADLINE, wait_until};
-use crate::tables::{Table, count, insert};
 use crate::work::{Bench, Do, Running, settings};
 
 /// Runs one worker until no job is left, or until a job of the type `boom` kills it. Returns whether it was killed. Other

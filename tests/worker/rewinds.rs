@@ -10,10 +10,10 @@ use pgwake::sampler::{self, Sampler};
 use pgwake::worker::Setup;
 use tokio::sync::{Semaphore, watch};
 
+use super::tables::{Table, count, insert};
 use crate::support::figures::side_by_side;
 use crate::support::queue::{LONG, act, key, open, open_profile, run, session, shown};
 use crate::support::{DEADLINE, connect, copied, server, wait_until};
-use crate::tables::{Table, count, insert};
 use crate::work::{Bench, Do, Effects, Running, profile, settings};
 
 async fn until_note(events: &Mutex<Vec<Event>>, words: &str) {

@@ -117,7 +117,8 @@ impl<'a> Fixture<'a> {
         let began = Instant::now();
         loop {
             let answer = ask().await?;
-            if reached(&answer) || began.elapsed() >= self.patience {
+            let patience = if self.worker.has_gone_wrong() { self.slack() } else { self.patience };
+            if reached(&answer) || began.elapsed() >= patience {
                 return Ok(answer);
             }
             // A long wait polls less often, which leaves the processor to the worker.

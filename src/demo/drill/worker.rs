@@ -45,6 +45,11 @@ pub trait Worker: Send + Sync {
 
     /// A `pgwake`-compatible program and its leading arguments, for drills that need a separate process.
     fn program(&self) -> Vec<OsString>;
+
+    /// Whether a faulty worker has made its mistake. The drill then waits only briefly for each result.
+    fn has_gone_wrong(&self) -> bool {
+        false
+    }
 }
 
 pub struct PgwakeWorker;

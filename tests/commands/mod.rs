@@ -1,20 +1,5 @@
 //! Subcommands: what they print, and their exit codes.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-#[path = "../support/checkup.rs"]
-mod checkup;
-#[path = "../support/exporter.rs"]
-mod exporter;
-#[path = "../support/fleet.rs"]
-mod fleets;
-#[path = "../support/pooler.rs"]
-mod pooler;
-#[path = "../support/program.rs"]
-mod program;
-#[path = "../support/mod.rs"]
-mod support;
-
 mod assumed_leases;
 mod cancelled;
 mod choosing_queues;
@@ -51,6 +36,7 @@ mod profile;
 mod quiet_guest;
 mod roles;
 mod secrets;
+mod session_count;
 mod side_evidence;
 mod stuck_leases;
 mod time_zones;

@@ -1,12 +1,5 @@
 //! The two promises: programs that use pgwake keep working, and what users stored still opens.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-#[path = "../support/program.rs"]
-mod program;
-#[path = "../support/mod.rs"]
-mod support;
-
 mod commands;
 mod databases;
 mod embedding;

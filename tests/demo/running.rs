@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::dashboard::Dashboard;
-use crate::light::{self, Running};
+use super::dashboard::Dashboard;
+use super::light::{self, Running};
 use crate::support::processes::lives;
 use crate::support::{DEADLINE, connect, copied, reaper_pid, wait_until};
 use pgwake::demo::{Demo, DemoOptions, Options, Server};

@@ -1,14 +1,5 @@
 //! The worker: claims, leases, commands, slow links, and what it survives.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-#[path = "../support/program.rs"]
-mod program;
-#[path = "../support/mod.rs"]
-mod support;
-#[path = "../support/work.rs"]
-mod work;
-
 mod basics;
 mod commands;
 mod crashes;

@@ -1,14 +1,5 @@
 //! Queue tables: profiles, migrations, and every statement that reads or changes jobs.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
-#[path = "../support/program.rs"]
-mod program;
-#[path = "../support/mod.rs"]
-mod support;
-#[path = "../support/work.rs"]
-mod work;
-
 mod action_sequences;
 mod actions_at_once;
 mod claim;

@@ -7,24 +7,16 @@
 //! also lists commands that didn't work (`FAILED`) and messages that weren't shown (`MISSING`). `attack` in
 //! `record.sql` shows whether mallory could have become a superuser.
 
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
-
 mod attached;
 mod commands;
 mod functions;
 mod names;
-#[path = "../support/pooler.rs"]
-mod pooler;
-#[path = "../support/program.rs"]
-mod program;
 mod queues;
 mod relations;
 mod replaced;
 mod roles;
 mod scene;
 mod schema;
-#[path = "../support/mod.rs"]
-mod support;
 mod tour;
 mod triggers;
 mod trust;

@@ -1,0 +1,12 @@
+//! Connecting to PostgreSQL, and staying connected.
+
+mod certificates;
+mod connect;
+mod conninfo;
+mod failover;
+mod listen;
+mod login_rules;
+mod poolers;
+mod standby;
+mod throwaway;
+mod tls;

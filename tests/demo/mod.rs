@@ -1,0 +1,11 @@
+//! The demo, its faults, and the drills.
+
+// Tests run in the order of their names, and the longest one should start early.
+mod all_faults;
+mod causes;
+mod dashboard;
+mod drill;
+mod drill_twins;
+mod lessons;
+mod light;
+mod running;

@@ -1,0 +1,7 @@
+//! Size changes how exact a figure is, and never the verdict.
+
+mod commands;
+mod every_profile;
+mod library_advice;
+mod table;
+mod watching;
