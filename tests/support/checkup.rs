@@ -1,5 +1,4 @@
 //! Runs `pgwake doctor --json` and the SQL it suggests. Needs `program` and `support` as sibling modules.
-#![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::sync::LazyLock;
 

@@ -1,5 +1,4 @@
 //! Configuration files with targets, and databases for them.
-#![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::io::Write;
 use std::net::TcpListener;

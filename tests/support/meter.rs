@@ -1,5 +1,4 @@
 //! A proxy between pgwake and the server that counts the bytes the server sends.
-#![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::path::PathBuf;
 use std::sync::Arc;

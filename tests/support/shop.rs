@@ -1,5 +1,4 @@
 //! A custom queue table with its own column names and configurable types, described by a profile file.
-#![allow(dead_code, reason = "each test binary uses a part of it")]
 
 use std::io::Write;
 

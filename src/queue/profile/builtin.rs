@@ -1,5 +1,7 @@
 //! The built-in profiles.
 
+use std::sync::LazyLock;
+
 use super::{Profile, ProfileError};
 
 macro_rules! files {
@@ -22,7 +24,9 @@ pub const BUILTIN: &[(&str, &str)] = files! {
 const KNOWN_TO_OLD_SCRIPTS: usize = 19;
 
 pub fn all_builtin() -> Vec<Profile> {
-    BUILTIN.iter().filter_map(|(name, _)| builtin(name)?.ok()).collect()
+    static ALL: LazyLock<Vec<Profile>> =
+        LazyLock::new(|| BUILTIN.iter().filter_map(|(name, _)| builtin(name)?.ok()).collect());
+    ALL.clone()
 }
 
 pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
