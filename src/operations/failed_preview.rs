@@ -22,5 +22,6 @@ fn explain_timeout(operation: &Operation, error: &QueueError) -> Option<String> 
         Trouble::TimedOut => ("the preview took too long", "try again"),
         _ => return None,
     };
-    Some(format!("nothing was changed, because {why} ({error}); {advice}"))
+    let code = error.sqlstate().map(|code| format!(" ({code})")).unwrap_or_default();
+    Some(format!("nothing was changed, because {why}{code}; {advice}"))
 }
