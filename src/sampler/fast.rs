@@ -181,6 +181,12 @@ pub(super) async fn run_pass(
         let history = histories.entry(queue.name().to_owned()).or_default();
         if queue.is_copy_of(&opened[i]) {
             move_mark(queue, history, &answers.jobs, clock.now, probe_timeout);
+            if !queue.skips_jobs()
+                && history.low_mark.needs_table_size()
+                && let Ok(Some(pages)) = queue.table_pages(session).await
+            {
+                history.low_mark.set_table_size(pages);
+            }
         }
         if !are_known[i] {
             history.keep_lists(&answers, pass.first_leases, clock.now);

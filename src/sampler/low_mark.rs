@@ -18,6 +18,8 @@ const SLOW: Duration = Duration::from_millis(20);
 const SHARE: u32 = 200;
 /// Indexes are avoided after this many slow reads, or after one that reached its time limit.
 const SLOW_READS: u32 = 3;
+/// A table with fewer pages can't have enough dead rows to be slow.
+const SMALL_TABLE: f64 = 64.0;
 const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
@@ -101,6 +103,18 @@ impl LowMark {
         self.from = ReadFrom { ready: mark(found.first_ready), leases: mark(found.first_lease) };
     }
 
+    /// Whether the last full read was slow, but did end.
+    pub(super) fn needs_table_size(&self) -> bool {
+        self.slow_reads > 0 && self.back.is_none()
+    }
+
+    /// If a small table was slow, the server was busy. Marks would only make its counts inexact.
+    pub(super) fn set_table_size(&mut self, pages: f64) {
+        if pages < SMALL_TABLE {
+            *self = Self::default();
+        }
+    }
+
     /// Whether to query the VACUUM blockers again. That query costs as much as all other figures together.
     pub(super) fn needs_blockers(&self) -> bool {
         self.is_slow() && self.blockers_read_at.is_none_or(|at| at.elapsed() >= BLOCKERS_EVERY)
@@ -131,6 +145,10 @@ mod tests {
 
     /// Whether full reads that took these times, in milliseconds, are evidence of an old snapshot.
     fn is_confirmed_by(counts_ms: &[u64], first_job_ms: u64) -> bool {
+        after_reads(counts_ms, first_job_ms).is_confirmed
+    }
+
+    fn after_reads(counts_ms: &[u64], first_job_ms: u64) -> LowMark {
         let mut mark = LowMark::default();
         for ms in counts_ms {
             let found = Found {
@@ -142,7 +160,17 @@ mod tests {
             };
             mark.update(true, &found, Duration::from_secs(1));
         }
-        mark.is_confirmed
+        mark
+    }
+
+    #[test]
+    fn a_small_table_is_read_in_full_on_a_busy_server() {
+        let mut mark = after_reads(&[900, 900], 900);
+        assert!(mark.needs_table_size());
+        mark.set_table_size(10_000.0);
+        assert!(mark.is_resting());
+        mark.set_table_size(1.0);
+        assert!(!mark.is_resting() && !mark.is_confirmed);
     }
 
     #[test]

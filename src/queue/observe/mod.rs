@@ -28,6 +28,7 @@ mod rebuild;
 mod scans;
 mod sql;
 mod step_reader;
+mod table_size;
 mod worker_history;
 
 pub(crate) use activity_plan::ActivityPlan;

@@ -1,7 +1,5 @@
 //! Estimates how much of a table is jobs that finished long ago, from a sample of its pages.
 
-use tokio_postgres::types::Type;
-
 use crate::model::JobState;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
@@ -10,14 +8,6 @@ use crate::queue::Queue;
 const SAMPLED_PAGES: f64 = 200.0;
 /// Rows that one run of the suggested DELETE removes.
 const DELETED_AT_ONCE: u32 = 100_000;
-
-/// The pages of the table $1 and its partitions or children. Null for a view or a foreign table.
-const PAGES: &str = "\
-with recursive tree(oid) as (
-  select c.oid from pg_class c where c.oid = to_regclass($1) and c.relkind in ('r', 'p')
-  union select i.inhrelid from pg_inherits i join tree t on i.inhparent = t.oid
-)
-select sum(pg_relation_size(oid))::float8 / current_setting('block_size')::float8 from tree";
 
 /// Estimates for a whole table.
 pub(crate) struct OldJobs {
@@ -35,8 +25,7 @@ impl Queue {
         let finished = [JobState::Done, JobState::Failed, JobState::Cancelled];
         let Some(is_old) = self.is_old(&finished, days) else { return Ok(None) };
         let relation = self.profile().relation();
-        let pages = session.query_one(PAGES, &[(&relation, Type::TEXT)]).await?;
-        let Some(pages) = pages.field::<Option<f64>>(0)? else { return Ok(None) };
+        let Some(pages) = self.table_pages(session).await? else { return Ok(None) };
         let share = (SAMPLED_PAGES / pages.max(1.0)).min(1.0);
         let sql = format!(
             "select count(*), count(*) filter (where {is_old}) \
