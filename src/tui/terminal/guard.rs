@@ -31,6 +31,8 @@ static MOUSE: AtomicBool = AtomicBool::new(false);
 
 /// Whether a panic has happened on any thread since [`watch_panics`].
 static PANICKED: AtomicBool = AtomicBool::new(false);
+/// Whether its report has been printed, so that the program may end.
+static REPORTED: AtomicBool = AtomicBool::new(false);
 
 /// Wakes [`panicked`] after a panic.
 static PANIC: Notify = Notify::const_new();
@@ -206,6 +208,7 @@ fn on_panic(info: &PanicHookInfo<'_>, report: &dyn Fn(&PanicHookInfo<'_>)) {
         leave();
     }
     report(info);
+    REPORTED.store(true, Ordering::SeqCst);
     PANIC.notify_one();
 }
 
@@ -220,7 +223,7 @@ pub fn watch_panics() {
 
 /// Waits for a panic on any thread since [`watch_panics`].
 pub async fn panicked() {
-    while !PANICKED.load(Ordering::SeqCst) {
+    while !REPORTED.load(Ordering::SeqCst) {
         PANIC.notified().await;
     }
 }
