@@ -4,6 +4,7 @@ use std::io::Write;
 use std::process::Command;
 
 use crate::checkup::{doctor, paste};
+use crate::effort::effort;
 use crate::program::{Ran, run};
 use crate::support::queue::{ask, by_hand, migrated, number, refusal, run as sql};
 use crate::support::{Db, connect, database, database_on, server};
@@ -90,6 +91,10 @@ async fn a_schema_only_dump_of_every_version_is_upgraded_to_a_fresh_schema() {
     let growing = database().await;
     for (version, (_, text)) in (1..).zip(migrations()) {
         by_hand(&growing.connect().await, &text).await.unwrap();
+        // The first version, those that were released, and the first with queues of one's own.
+        if effort(![1, 6, 9, 14].contains(&version) && version < 16, false) {
+            continue;
+        }
         let original = crate::support::copy_of(&growing.name, crate::support::server()).await;
         let has_own_queues = version >= 9;
         if has_own_queues {

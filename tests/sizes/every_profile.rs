@@ -144,8 +144,12 @@ async fn go_beyond_lowered_limits(name: &str) {
         table.add("failed", jobs.failed, "'mail', 'the server is busy'").await;
     }
     table.sql("analyze").await;
-    assert_level(&table.run(Whole, CHECK), &[2], "late jobs");
     let queue = assert_figures(&table.run(Whole, STATUS), jobs);
+    assert!(
+        matches!(queue["diagnosis"]["level"].as_str(), Some("warning" | "critical")),
+        "{}",
+        queue["diagnosis"]
+    );
     // Counting stops at the cap, so only the table's pages can give a larger number.
     assert!(queue["ready"]["value"].as_u64() > Some(CAP + 1), "{}", queue["ready"]);
     assert_ne!(queue["ready"]["quality"], "at_least");

@@ -3,6 +3,7 @@
 use super::commands::{Command, READING, WRITING, run_all};
 use super::queues::fill_own;
 use super::scene::{self, Findings, Log, readers, session, sql};
+use crate::effort::effort;
 use crate::program::{run, run_within};
 use crate::support::queue::{conninfo, open, session as program_session};
 use crate::support::{DEADLINE, Db};
@@ -44,7 +45,7 @@ async fn untrusted_triggers_do_not_run_directly_or_through_a_foreign_key() {
         let db = shared_queue().await;
         sql(&session(&db, "mallory").await, code).await;
         // Reading doesn't fire her triggers, so these commands must still work.
-        run_all(&db, "postgres", READING, &[], &mut findings).await;
+        run_all(&db, "postgres", effort(&READING[..1], READING), &[], &mut findings).await;
         // Run the worker first, while there are still jobs to finish and delete. It needs a deadline: if it started, it
         // would retry forever.
         let log = Log::now().await;

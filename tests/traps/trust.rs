@@ -7,6 +7,7 @@ use super::commands::{Command, READING, WRITING, on_library, run_all, run_on};
 use super::relations::{TRAPS, Trap};
 use super::scene::{self, Findings, Log, as_role, lay, readers, wait_until_left};
 use super::tour::tour;
+use crate::effort::every_third;
 use crate::program::{Ran, Screen, run};
 use crate::support::Db;
 
@@ -105,7 +106,7 @@ async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
         });
         let mut acted = Findings::default();
         run_all(&db, "postgres", &commands, &[], &mut acted).await;
-        run_all(&db, "postgres", &actions, &[], &mut acted).await;
+        run_all(&db, "postgres", &Vec::from_iter(every_third(actions)), &[], &mut acted).await;
         findings.append(acted.only_traps());
     }
     findings.judge();
