@@ -102,6 +102,15 @@ pub(super) fn configured_queues(connect: &Connect, file: &Handling) -> Vec<Strin
     if is_overridden { Vec::new() } else { file.queues.clone() }
 }
 
+/// The words of `--command`. A plain line needs no shell, so a missing program is noticed before any job has failed.
+pub(super) fn words_of(line: &str) -> Vec<OsString> {
+    let sets_variable = line.split_whitespace().next().is_some_and(|word| word.contains('='));
+    if sets_variable || line.contains(|c| "|&;<>()$`\\\"'*?[#~{!\n".contains(c)) {
+        return vec!["sh".into(), "-c".into(), line.into()];
+    }
+    line.split_whitespace().map(OsString::from).collect()
+}
+
 fn exec_handler(
     command: &[OsString],
     job_timeout: Option<Duration>,
@@ -147,6 +156,10 @@ impl Handler for JobHandler {
 
     fn is_practice(&self) -> bool {
         matches!(self.work, Work::Practice(_))
+    }
+
+    fn runs_command(&self) -> bool {
+        self.exec().is_some()
     }
 
     async fn wait_for_leftovers(&self) {

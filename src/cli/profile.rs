@@ -12,7 +12,7 @@ use super::{
 use crate::model::JobAction;
 use crate::postgres::{Purpose, Session};
 use crate::queue::profile::{BUILTIN, Profile};
-use crate::queue::{self, CheckedStatement, Queue, Reach};
+use crate::queue::{self, CheckedStatement, Queue, Reach, WriteReview};
 use crate::text::{clean, counted, quote_shell};
 
 #[derive(Debug, Args)]
@@ -124,11 +124,12 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
         // Tolerate timeouts and missing privileges: another role may be allowed to change jobs.
         let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
         is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
+        let writes = write_warnings(&session, queue).await?;
         if args.json {
-            values.push(as_json(queue, &statements));
+            values.push(as_json(queue, &statements, &writes));
             continue;
         }
-        print(&summary(queue, &statements, rows_in_no_state(&session, queue).await))?;
+        print(&summary(queue, &statements, rows_in_no_state(&session, queue).await, &writes))?;
         if args.sql {
             print(&statement_texts(&statements))?;
         }
@@ -139,7 +140,29 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
 }
 
-fn as_json(queue: &Queue, statements: &[CheckedStatement]) -> Value {
+/// What the rows say against the writes of a worker, a release and a retry.
+async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview, Failure> {
+    let mut all = WriteReview::default();
+    if queue.work_refusal().is_none()
+        && let Some(review) = queue.review_work(session).await?
+    {
+        all.warnings.extend(review.refusal.map(|why| format!("A worker can't start: {why}.")));
+        all.warnings.extend(review.warnings);
+        all.unchecked = review.unchecked;
+    }
+    for action in JobAction::ALL.into_iter().filter(|action| queue.action_refusal(*action).is_none()) {
+        let review = queue.review_action(session, action).await?.unwrap_or_default();
+        all.unchecked = all.unchecked.or(review.unchecked);
+        for warning in review.warnings {
+            if !all.warnings.contains(&warning) {
+                all.warnings.push(warning);
+            }
+        }
+    }
+    Ok(all)
+}
+
+fn as_json(queue: &Queue, statements: &[CheckedStatement], writes: &WriteReview) -> Value {
     let statement = |s: &CheckedStatement| {
         json!({
             "name": s.name,
@@ -160,6 +183,8 @@ fn as_json(queue: &Queue, statements: &[CheckedStatement]) -> Value {
         "channel": queue.channel(),
         "fencing": profile.fencing.verdict(),
         "cannot": limits(queue),
+        "write_warnings": writes.warnings,
+        "writes_unchecked": writes.unchecked,
         "statements": statements.iter().map(statement).collect::<Vec<_>>(),
     }))
 }
@@ -208,7 +233,12 @@ fn limits(queue: &Queue) -> Vec<String> {
 }
 
 /// Formats the verdict, the indexes to add, and the features that this queue doesn't support.
-fn summary(queue: &Queue, statements: &[CheckedStatement], in_no_state: Option<String>) -> String {
+fn summary(
+    queue: &Queue,
+    statements: &[CheckedStatement],
+    in_no_state: Option<String>,
+    writes: &WriteReview,
+) -> String {
     let p = queue.profile();
     let refused = statements.iter().filter_map(|s| s.trouble.as_ref().map(|why| (&s.name, why)));
     let refused: Vec<String> =
@@ -226,8 +256,14 @@ fn summary(queue: &Queue, statements: &[CheckedStatement], in_no_state: Option<S
             .iter()
             .map(|rows| format!("  ▲ rows in no state: {rows}; add their words to [states]\n")),
     );
+    out.extend(writes.warnings.iter().map(|warning| format!("  ▲ {warning}\n")));
     let scans = statements.iter().any(|s| s.pass && s.scans_table);
-    if refused.is_empty() && slow.is_empty() && indexes.is_empty() && in_no_state.is_none() {
+    if refused.is_empty()
+        && slow.is_empty()
+        && indexes.is_empty()
+        && in_no_state.is_none()
+        && writes.warnings.is_empty()
+    {
         let by_index = if scans { "" } else { ", and finds its rows through an index" };
         out += &format!("  ✔ works here: every statement is accepted{by_index}\n");
     }
@@ -248,6 +284,7 @@ fn summary(queue: &Queue, statements: &[CheckedStatement], in_no_state: Option<S
         "  channel   {channel}\n  fencing   {}\n",
         clean(p.late_result().filter(|_| p.is_of_application()).unwrap_or(p.fencing.verdict()))
     );
+    out.extend(writes.unchecked.iter().map(|why| format!("  writes    {why}\n")));
     out.extend(limits(queue).iter().map(|line| format!("  cannot    {line}\n")));
     out
 }

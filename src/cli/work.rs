@@ -86,6 +86,7 @@ Environment variables of the command:
   PGWAKE_JOB_ID           id of the job
   PGWAKE_JOB_TYPE         type of the job, or topic of the message
   PGWAKE_JOB_KEY          key of the message, if it has one
+  PGWAKE_JOB_ROW_FILE     for your own table: a file with the whole row as JSON
   PGWAKE_ATTEMPT          number of this attempt, from 1
   PGWAKE_MAX_ATTEMPTS     number of failed attempts after which the job has failed
   PGWAKE_SCAN_REASON      scan that found the job: startup, notify, fallback or reconnect
@@ -253,18 +254,18 @@ impl Worker {
         mut stopped: watch::Receiver<bool>,
         was_suspended: bool,
     ) -> Result<Summary, WorkerError> {
+        let scope = worker::Scope { names: &self.queues, is_trial: false };
         let mut backoff = Backoff::default();
         loop {
             let (setup, handler, sink) = (self.setup.clone(), self.handler.clone(), self.sink.clone());
-            let error =
-                match worker::run_on(setup, &self.queues, handler, None, sink, stopped.clone()).await {
-                    Err(WorkerError::Pg(error) | WorkerError::Queue(QueueError::Pg(error)))
-                        if was_suspended =>
-                    {
-                        error
-                    }
-                    result => return result,
-                };
+            let error = match worker::run_on(setup, scope, handler, None, sink, stopped.clone()).await {
+                Err(WorkerError::Pg(error) | WorkerError::Queue(QueueError::Pg(error)))
+                    if was_suspended =>
+                {
+                    error
+                }
+                result => return result,
+            };
             if sampler::pause(&mut backoff, error.details(), self.sink.as_ref(), &mut stopped).await {
                 return Ok(Summary::default());
             }

@@ -9,8 +9,8 @@ use super::summary::{Step, StuckJobs, Summary};
 use crate::model::{Holder, Lease, Quality};
 use crate::text::{age, counted};
 
-/// One row for all jobs whose worker is gone or whose lease has ended.
-pub(super) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+/// The jobs whose worker is gone or whose lease has ended.
+pub(super) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs> {
     let mut judge = LeaseJudge::new(facts);
     let mut leases = Vec::new();
     for lease in facts.leases() {
@@ -18,11 +18,13 @@ pub(super) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
             leases.push(lease);
         }
     }
-    if leases.is_empty() {
-        return vec![row];
-    }
-    let stuck = collect(&leases, true);
-    row.jobs = leases.len() as u64;
+    (!leases.is_empty()).then(|| collect(&leases, true))
+}
+
+/// One row for all [`abandoned_jobs`].
+pub(super) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    let Some(stuck) = abandoned_jobs(facts) else { return vec![row] };
+    row.jobs = stuck.ids.len() as u64;
     row.damage = quality(facts).counted(row.jobs, "job");
     if let Some(holders) = describe_holders(&stuck) {
         row.damage += &format!(" of {holders}");

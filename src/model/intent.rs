@@ -17,6 +17,14 @@ pub enum Intent {
     StartWorker {
         queues: Vec<String>,
     },
+    /// Find out what a worker would do on these queues.
+    ReviewWork {
+        queues: Vec<String>,
+    },
+    /// Let the dashboard's own worker run one job of these queues.
+    TryOneJob {
+        queues: Vec<String>,
+    },
     /// Stop the dashboard's own worker, or start it again on the same queues.
     Worker {
         on: bool,

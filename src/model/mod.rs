@@ -10,6 +10,7 @@ mod checklist;
 mod clients;
 mod connection_state;
 mod doctor;
+mod drain;
 mod event;
 mod evidence;
 mod fault;
@@ -43,6 +44,8 @@ pub use clients::*;
 pub use connection_state::*;
 #[doc(hidden)]
 pub use doctor::*;
+#[doc(hidden)]
+pub use drain::*;
 #[doc(hidden)]
 pub use event::*;
 #[doc(hidden)]

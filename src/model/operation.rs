@@ -176,6 +176,9 @@ pub struct Preview {
     /// Jobs that match but aren't part of the operation, such as `2 cancelled jobs left alone`. The outcome repeats it.
     #[serde(skip)]
     pub left_out: Option<String>,
+    /// Those of the warnings that say how the result differs from the application's rows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub differences: Vec<String>,
 }
 
 impl Preview {
@@ -192,6 +195,7 @@ impl Preview {
             may_try_again: false,
             jobs: Vec::new(),
             left_out: None,
+            differences: Vec::new(),
         }
     }
 

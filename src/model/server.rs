@@ -62,6 +62,9 @@ pub struct WorkFacts {
     pub refusal: Option<String>,
     /// Sentences to read before it starts.
     pub caveats: Vec<String>,
+    /// No profile can end the refusal.
+    #[serde(default)]
+    pub is_final: bool,
 }
 
 impl QueueFacts {

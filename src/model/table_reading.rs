@@ -78,8 +78,9 @@ pub enum TableIntent {
     },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum TableEvent {
+    Drain(super::DrainEvent),
     Offers(Vec<Offer>),
     Reading(TableReading),
     Saved { queue: String, path: String },

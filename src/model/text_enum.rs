@@ -7,6 +7,7 @@ macro_rules! text_enum {
         $(#[$about])*
         pub enum $name { $($(#[$doc])* $variant,)* }
 
+        #[allow(dead_code, reason = "a private enum may need only some of these")]
         impl $name {
             pub const ALL: [Self; [$($text),*].len()] = [$(Self::$variant),*];
 

@@ -54,8 +54,13 @@ impl Operator {
         }
         if preview.refusal.is_none() {
             caveats::add_exceptions(session, queue, &mut preview, action, which).await?;
-            let warning = caveats::comparison(queue, action, &preview.jobs);
-            preview.warnings.extend(warning);
+            match queue.review_action(session, action).await? {
+                Some(review) => {
+                    preview.differences.clone_from(&review.warnings);
+                    preview.warnings.extend(review.warnings.into_iter().chain(review.unchecked));
+                }
+                None => preview.warnings.extend(caveats::comparison(queue, action, &preview.jobs)),
+            }
             if let Some(assumption) = caveats::lease_assumption(queue, action, &preview) {
                 preview
                     .warnings

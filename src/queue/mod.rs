@@ -21,8 +21,8 @@ pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{Exceptions, by_case};
 pub(crate) use discover::{
     Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK, Skipped,
-    find_mistakes, find_queues, find_within, list_queues, open_beyond_reach, open_named, release_warnings,
-    unsupported_releases,
+    WriteReview, find_mistakes, find_queues, find_within, list_queues, open_beyond_reach, open_named,
+    release_warnings, unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};
@@ -45,6 +45,7 @@ pub use schema::{
     newest_version, schema_version,
 };
 pub(crate) use schema::{OpenFunctions, Recognized};
+pub(crate) use sql::SentRows;
 pub use work::Job;
 #[doc(hidden)]
 pub use work::{
@@ -52,7 +53,9 @@ pub use work::{
     ServerClock, Tally, ask_for_watchers, compare_ids, delete_worker, has_workers, mark_scratch, read_load,
     upsert_worker, write_steps,
 };
-pub(crate) use work::{HeartbeatAnswer, NumberedOutage, write_heartbeat, write_reconnects};
+pub(crate) use work::{
+    ClaimedRow, HeartbeatAnswer, NumberedOutage, RowExcerpt, write_heartbeat, write_reconnects,
+};
 
 use crate::model::QueueFacts;
 use crate::postgres::Param;

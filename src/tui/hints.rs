@@ -93,7 +93,7 @@ pub(super) fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
     }
 }
 
-pub(super) fn can_start_worker(ui: Ui<'_>) -> bool {
+fn can_start_worker(ui: Ui<'_>) -> bool {
     let has_handler = matches!(ui.app.setup().worker, WorkerSetup::Available { .. });
     has_handler && !ui.app.live().worker.is_on() && can_work_here(ui.app)
 }

@@ -146,7 +146,7 @@ impl World {
 
     fn start_handler(&mut self) {
         let Self { inflight, tasks, handlers, .. } = self;
-        inflight.start_next(|key, job| {
+        inflight.start_next(|key, job, _| {
             let task = tasks.spawn(async {});
             handlers.push((key, task.id(), job.payload.parse().unwrap()));
             task

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::row_file::ROW;
 use super::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
 use crate::postgres::{Backoff, Error, Session};
-use crate::queue::{self, Claim, ClaimRequest, JobFilter, Mark, NextDue};
+use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, JobFilter, Mark, NextDue};
 
 /// A job is claimed ahead only if a handler will probably start it within `AHEAD` and within 1/`AHEAD_OF_LEASE` of its
 /// lease. Otherwise another worker could start it sooner.
@@ -92,6 +93,9 @@ impl Run {
     /// How many more jobs to claim: one per free handler, plus some ahead. Unrecorded results count toward an overall
     /// limit, so that they don't pile up.
     pub(super) fn room(&self) -> usize {
+        if let Some(trial) = &self.trial {
+            return usize::from(!trial.has_job());
+        }
         let s = self.setup.settings;
         let stock = 2 * s.batch * self.sessions.slots.len();
         let time = AHEAD.min(s.lease / AHEAD_OF_LEASE);
@@ -180,6 +184,7 @@ impl Run {
         let queue = served.queue.name().to_owned();
         for (id, mut loss) in claim.refused.iter().cloned() {
             loss.message = crate::text::clean(&format!("{}; job {id} is skipped", loss.message));
+            self.note_for_trial(&loss);
             self.emit(WorkerEvent::ClaimFailed { queue: queue.clone(), loss });
         }
         if claim.gave_up > 0 {
@@ -199,7 +204,7 @@ impl Run {
         }
     }
 
-    fn take_jobs(&mut self, sent: &SentClaim, claim: Claim) {
+    fn take_jobs(&mut self, sent: &SentClaim, mut claim: Claim) {
         let at = sent.queue;
         let lease = self.setup.settings.lease;
         let served = &mut self.served[at];
@@ -244,6 +249,13 @@ impl Run {
             if let Some(earlier) = self.inflight.insert(at, job, sent.sent_at, lease) {
                 self.report_lost(at, &id, &earlier, earlier.stage.last_step());
             }
+            let ClaimedRow { json, before } = claim.rows.remove(&id).unwrap_or_default();
+            if let Some(trial) = &mut self.trial {
+                trial.set_job(at, &id, before);
+            }
+            if let Some(json) = json {
+                self.inflight.set_row(&(at, id), json);
+            }
         }
     }
 
@@ -258,12 +270,12 @@ impl Run {
     pub(super) fn start_handlers(&mut self) {
         while self.tasks.len() < self.setup.settings.concurrency {
             let (handler, tasks) = (&self.handler, &mut self.tasks);
-            let started = self.inflight.start_next(|key, job| {
+            let started = self.inflight.start_next(|key, job, row| {
                 let handler = handler.clone();
                 let job_type = job.job_type.clone();
                 tasks.spawn(async move {
                     let began = Instant::now();
-                    let result = handler.start(job).await;
+                    let result = ROW.scope(row, handler.start(job)).await;
                     HandlerResult { key, job_type, result, took: began.elapsed() }
                 })
             });
@@ -398,6 +410,7 @@ impl Run {
             served.locked_until = is_locked.then_some(next);
             served.postpone_scan(next);
         }
+        self.note_for_trial(error);
         self.report_claim(at, ClaimOutcome::Error, 0, took);
         let queue = self.served[at].queue.name().to_owned();
         self.emit(WorkerEvent::ClaimFailed { queue, loss: error.details() });

@@ -21,6 +21,7 @@ impl Run {
             return;
         };
         let has_room = match self.suspects.holds_claims_until(now) {
+            _ if self.trial.is_some() => self.room() > 0 && !self.has_open_claims(),
             Some(_) => self.inflight.is_empty() && !self.has_open_claims(),
             None => self.tasks.len() < self.setup.settings.concurrency || self.room() > 0,
         };

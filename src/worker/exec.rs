@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use super::handler::{Handler, HandlerError};
 use super::inflight::cleanup_time;
 use super::process_group::{self, Groups};
+use super::row_file;
 use crate::queue::Job;
 use crate::text::{clean, clean_block, time_text};
 
@@ -45,7 +46,7 @@ pub enum ExecError {
 /// The command reads the payload from standard input. Its standard output is thrown away. It inherits the environment
 /// of pgwake, with PGWAKE_QUEUE, PGWAKE_JOB_ID, PGWAKE_JOB_TYPE, PGWAKE_JOB_KEY, PGWAKE_ATTEMPT, PGWAKE_MAX_ATTEMPTS,
 /// PGWAKE_SCAN_REASON and PGWAKE_IDEMPOTENCY_KEY (the same at every attempt). Unknown values aren't set, and the
-/// connection isn't passed on.
+/// connection isn't passed on. For a hand-written table, PGWAKE_JOB_ROW_FILE names a file with the whole row as JSON.
 ///
 /// | exit status | meaning |
 /// |---|---|
@@ -141,6 +142,13 @@ impl Handler for Exec {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
         let tail = Tail::default();
         let mut command = self.command(&job);
+        let row = row_file::write().map_err(|e| {
+            HandlerError::later(format!("the job's row could not be written to a file: {e}"))
+        })?;
+        match &row {
+            Some(path) => command.env(row_file::VARIABLE, path),
+            None => command.env_remove(row_file::VARIABLE),
+        };
         let started = process_group::start(&mut command, &self.groups, cleanup_time(job.lease), |child| {
             let mut pipes = JoinSet::new();
             if let Some(stderr) = child.stderr.take() {
@@ -163,6 +171,10 @@ impl Handler for Exec {
             )));
         };
         outcome_of(ended.unwrap_or_else(|error| Err(error.into())), &tail)
+    }
+
+    fn runs_command(&self) -> bool {
+        true
     }
 
     async fn wait_for_leftovers(&self) {

@@ -73,6 +73,12 @@ pub trait Handler: Send + Sync + 'static {
         false
     }
 
+    /// Whether it passes its jobs to an [`Exec`](super::Exec), which needs the whole row of a hand-written table.
+    #[doc(hidden)]
+    fn runs_command(&self) -> bool {
+        false
+    }
+
     /// Waits until anything that cancelled handlers left running, such as child processes, has exited. The worker calls
     /// this at shutdown, before it gives unfinished jobs back.
     fn wait_for_leftovers(&self) -> impl Future<Output = ()> + Send {
@@ -85,6 +91,7 @@ pub(super) trait AnyHandler: Send + Sync {
     fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>>;
     fn types(&self) -> &[String];
     fn is_practice(&self) -> bool;
+    fn runs_command(&self) -> bool;
     fn wait_for_leftovers(&self) -> BoxFuture<'_, ()>;
 }
 
@@ -99,6 +106,10 @@ impl<H: Handler> AnyHandler for H {
 
     fn is_practice(&self) -> bool {
         Handler::is_practice(self)
+    }
+
+    fn runs_command(&self) -> bool {
+        Handler::runs_command(self)
     }
 
     fn wait_for_leftovers(&self) -> BoxFuture<'_, ()> {

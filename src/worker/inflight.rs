@@ -60,6 +60,8 @@ pub(super) struct ClaimedJob {
     pub stage: Stage,
     /// `None` once the handler has started.
     job: Option<Box<Job>>,
+    /// The whole row, for a command.
+    row: Option<String>,
     /// The statement that records the result is in flight.
     is_recording: bool,
     /// The server refused to record the result.
@@ -185,6 +187,12 @@ impl InFlight {
         }
     }
 
+    pub(super) fn set_row(&mut self, key: &Key, row: String) {
+        if let Some(claimed) = self.jobs.get_mut(key) {
+            claimed.row = Some(row);
+        }
+    }
+
     pub(super) fn len(&self) -> usize {
         self.jobs.len()
     }
@@ -244,6 +252,7 @@ impl InFlight {
             stop_at: sent + terms.stop_after(lease),
             stage: Stage::Waiting,
             job: Some(Box::new(job)),
+            row: None,
             is_recording: false,
             is_refused: false,
             unanswered: false,
@@ -295,19 +304,22 @@ impl InFlight {
             return;
         };
         let Some(job) = &mut claimed.job else { return };
-        claimed.fetched_bytes = payload.len();
+        claimed.fetched_bytes = payload.len() + claimed.row.as_ref().map_or(0, String::len);
         claimed.stage = Stage::Waiting;
         (job.payload, job.is_payload_missing) = (payload, false);
         self.enqueue(key);
     }
 
-    /// Passes the next waiting job to `start`. Returns whether there was one.
-    pub(super) fn start_next(&mut self, start: impl FnOnce(Key, Job) -> AbortHandle) -> bool {
+    /// Passes the next waiting job and its row to `start`. Returns whether there was one.
+    pub(super) fn start_next(
+        &mut self,
+        start: impl FnOnce(Key, Job, Option<String>) -> AbortHandle,
+    ) -> bool {
         let Some(key) = self.queue.pop_front() else { return false };
         if let Some(claimed) = self.jobs.get_mut(&key)
             && let Some(job) = claimed.job.take()
         {
-            claimed.stage = Stage::Running(start(key, *job));
+            claimed.stage = Stage::Running(start(key, *job, claimed.row.take()));
         }
         true
     }

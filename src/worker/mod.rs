@@ -26,6 +26,7 @@ mod inflight;
 mod leases;
 mod listening;
 mod lookbacks;
+mod opening;
 mod payload;
 mod process_group;
 mod prune;
@@ -33,6 +34,7 @@ mod reconnects;
 mod record_results;
 mod report;
 mod results;
+mod row_file;
 mod run;
 mod served_queue;
 mod sessions;
@@ -40,10 +42,10 @@ mod shutdown;
 mod stats;
 mod steps;
 mod suspects;
+mod trial;
 mod wakeups;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::watch;
@@ -53,10 +55,12 @@ pub use exec::{Exec, ExecError};
 use handler::AnyHandler;
 pub use handler::{Handler, HandlerError, Practice};
 pub(crate) use inflight::time_asleep;
+pub(crate) use opening::Scope;
+use opening::{Opened, announce, open};
 
 use crate::config;
-use crate::model::{Event, Listen, Note, Sink};
-use crate::postgres::{Conninfo, Error, ListenConfig, Listener, Purpose, Session, Used};
+use crate::model::{Event, Listen, Note, Sink, WorkReview};
+use crate::postgres::{Conninfo, Error, ListenConfig, Listener, Purpose, Session};
 use crate::queue::profile::{MAX_EXPIRIES, Profile};
 use crate::queue::{self, Queue, QueueError};
 use crate::text::{clean, count};
@@ -221,24 +225,35 @@ pub async fn run(
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Summary, WorkerError> {
-    run_any(setup, &[], Arc::new(handler), listener, sink, stop).await
+    run_any(setup, Scope::default(), Arc::new(handler), listener, sink, stop).await
 }
 
-/// Runs a worker on those of the setup's queues that have one of these `names`. Without names, it serves them all.
+/// Says what a worker would do on the hand-written ones of these queues. Fails if it wouldn't start.
+pub(crate) async fn review(
+    setup: &Setup,
+    names: &[String],
+    handler: &impl Handler,
+) -> Result<Vec<WorkReview>, WorkerError> {
+    let session = connect(setup).await?;
+    let scope = Scope { names, is_trial: false };
+    Ok(Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?.reviews)
+}
+
+/// Like [`run()`], for some of the setup's queues.
 pub(crate) async fn run_on(
     setup: Setup,
-    names: &[String],
+    scope: Scope<'_>,
     handler: impl Handler,
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Summary, WorkerError> {
-    run_any(setup, names, Arc::new(handler), listener, sink, stop).await
+    run_any(setup, scope, Arc::new(handler), listener, sink, stop).await
 }
 
 async fn run_any(
     setup: Setup,
-    names: &[String],
+    scope: Scope<'_>,
     handler: Arc<dyn AnyHandler>,
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn Sink>,
@@ -252,34 +267,13 @@ async fn run_any(
             return Ok(Summary::default());
         }
     };
-    let mut queues = open_queues(&session, &setup.profiles, names, sink.as_ref()).await?;
-    if let Some(name) = names.iter().find(|name| queues.iter().all(|queue| queue.name() != *name)) {
-        let why = "not found; check queues in [worker] of the configuration file, and this role's rights";
-        return Err(WorkerError::UnfitQueue(clean(name), why.to_owned()));
-    }
-    if names.is_empty() && setup.profiles.iter().all(|p| p.optional) {
-        keep_default_queues(&mut queues);
-    }
-    if queues.is_empty() {
-        return Err(QueueError::NoQueue(clean(&setup.conninfo.dbname)).into());
-    }
-    for queue in &queues {
-        ensure_workable(queue, handler.as_ref(), setup.settings.keep)?;
-    }
-    for batch in queues.chunks(queue::BATCH) {
-        let relations: Vec<String> = batch.iter().map(|queue| queue.profile().relation()).collect();
-        let checks = relations.iter().map(|relation| session.ensure_trusted(Used::Written(relation)));
-        join_all(checks).await.into_iter().collect::<Result<(), _>>()?;
-    }
+    let Opened { queues, reviews } =
+        Box::pin(open(&session, &setup, scope, handler.as_ref(), sink.as_ref())).await?;
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
     sink.emit(Event::Note(Note { warn: false, text }));
     // A dashboard shares its listener, and has shown these in its dialog.
     if listener.is_none() {
-        for queue in &queues {
-            for caveat in queue.work_caveats() {
-                sink.emit(Event::Note(Note { warn: false, text: format!("{}: {caveat}", queue.name()) }));
-            }
-        }
+        announce(&reviews, queues.len(), sink.as_ref());
     }
     let listener = match listener {
         Some(shared) => shared,
@@ -296,69 +290,10 @@ async fn run_any(
             Arc::new(Listener::start(config, Arc::new(filtered)))
         }
     };
-    let pruner = prune::Pruner::start(&setup, &queues, &sink);
-    let run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
+    let pruner = prune::Pruner::start(&setup, if scope.is_trial { &[] } else { &queues }, &sink);
+    let setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
+    let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
+    run.trial = scope.is_trial.then(trial::Trial::default);
     let summary = run.run().await;
     Ok(Summary { pruned: pruner.stop().await, ..summary })
-}
-
-/// Chooses among queues that nobody has named. Tables without `fencing` are served only if there are no others, so that
-/// saving a profile to watch one doesn't hand its jobs to a command that's meant for another queue.
-fn keep_default_queues(queues: &mut Vec<Queue>) {
-    if queues.iter().any(|queue| queue.profile().has_lease()) {
-        queues.retain(|queue| queue.profile().has_lease());
-    } else if queues.iter().any(|queue| queue.work_refusal().is_none()) {
-        queues.retain(|queue| queue.work_refusal().is_none());
-    }
-}
-
-/// Opens the queues with these names, or all queues if there are no names.
-async fn open_queues(
-    session: &Session,
-    profiles: &[Profile],
-    names: &[String],
-    sink: &dyn Sink,
-) -> Result<Vec<Queue>, QueueError> {
-    if !names.is_empty() {
-        return queue::open_named(session, profiles, names).await;
-    }
-    let found = queue::find_within(session, profiles, &[], queue::Reach::Change).await?;
-    if let Some(text) = crate::model::describe_unlisted(found.listing.unlisted) {
-        sink.emit(Event::Note(Note { warn: true, text }));
-    }
-    Ok(found.queues)
-}
-
-/// Checks that this handler can work on a queue, and that finished jobs can be kept for as long as configured.
-fn ensure_workable(
-    queue: &Queue,
-    handler: &dyn AnyHandler,
-    keep: Option<Duration>,
-) -> Result<(), WorkerError> {
-    let name = queue.name().to_owned();
-    let profile = queue.work_profile();
-    let relation = profile.relation();
-    let why = if let Some(why) = queue.work_refusal() {
-        why
-    } else if queue.is_view() {
-        queue.why_read_only().unwrap_or_default()
-    } else if !queue.may_write() {
-        format!("this role may not update the table; ask for: grant update on {relation}")
-    } else if keep == Some(Duration::ZERO) && !queue.may_delete() {
-        format!(
-            "keep = \"0\" deletes finished jobs, but this role may not delete them; ask for: grant delete on {relation}"
-        )
-    } else if let Some(problem) =
-        keep.filter(|keep| !keep.is_zero()).and_then(|_| queue.retention_problem())
-    {
-        format!("cannot delete old jobs, because {problem}; correct the profile, or use keep = \"forever\"")
-    } else if !handler.types().is_empty() && profile.columns.job_type.is_none() {
-        "its profile has no column for job types; leave out --type, and types in the configuration"
-            .to_owned()
-    } else if handler.is_practice() && !queue.is_scratch() {
-        return Err(WorkerError::NotScratch(name));
-    } else {
-        return Ok(());
-    };
-    Err(WorkerError::UnfitQueue(name, why))
 }

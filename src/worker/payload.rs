@@ -9,7 +9,7 @@ use super::Setup;
 use super::handler::HandlerError;
 use super::inflight::Key;
 use super::run::Run;
-use super::sessions::{Outcome, SessionId};
+use super::sessions::{Fetched, Outcome, SessionId};
 use crate::model::Trouble;
 use crate::postgres::{Backoff, Error, Session};
 use crate::queue::Queue;
@@ -41,12 +41,17 @@ impl Run {
         &mut self,
         key: Key,
         token: &str,
-        payload: Result<Option<String>, HandlerError>,
+        payload: Result<Option<Fetched>, HandlerError>,
     ) {
         match payload {
             // The id was claimed again since.
             _ if !self.inflight.is_fetching(&key, token) => {}
-            Ok(Some(payload)) => self.inflight.set_payload(key, token, payload),
+            Ok(Some(Fetched { payload, row })) => {
+                if let Some(row) = row {
+                    self.inflight.set_row(&key, row);
+                }
+                self.inflight.set_payload(key, token, payload);
+            }
             Ok(None) => self.stop_lost(key.0, &key.1, "payload"),
             Err(error) => {
                 self.warn(key.0, &error);
@@ -68,7 +73,7 @@ async fn fetch(
     mut session: Option<Session>,
     id: &str,
     token: &str,
-) -> (Result<Option<String>, HandlerError>, Option<Session>) {
+) -> (Result<Option<Fetched>, HandlerError>, Option<Session>) {
     let mut backoff = Backoff::default();
     let mut tries = 0;
     loop {
@@ -82,7 +87,7 @@ async fn fetch(
                 }
             },
         };
-        let error = match queue.payload(&live, id, token).await {
+        let error = match fetch_once(queue, &live, id, token).await {
             Ok(payload) => return (Ok(payload), Some(live)),
             Err(error) => error,
         };
@@ -100,6 +105,19 @@ async fn fetch(
         let failure = if is_temporary { HandlerError::later } else { HandlerError::new };
         return (Err(failure(text)), session);
     }
+}
+
+async fn fetch_once(
+    queue: &Queue,
+    session: &Session,
+    id: &str,
+    token: &str,
+) -> Result<Option<Fetched>, Error> {
+    if !queue.sends_rows() {
+        return Ok(queue.payload(session, id, token).await?.map(|payload| Fetched { payload, row: None }));
+    }
+    let Some(payload) = queue.payload(session, id, token).await? else { return Ok(None) };
+    Ok(queue.whole_row(session, id, token).await?.map(|row| Fetched { payload, row: Some(row) }))
 }
 
 async fn connect(setup: &Setup) -> Result<Session, Error> {

@@ -40,6 +40,9 @@ impl Run {
         match joined {
             Ok((task, ended)) => {
                 self.pace.record(ended.took);
+                if let Err(error) = &ended.result {
+                    self.note_for_trial(error);
+                }
                 if ended.result.as_ref().is_err_and(HandlerError::is_unknown_type) {
                     self.skip_type(ended.key.0, ended.job_type, now);
                 }

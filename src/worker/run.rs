@@ -26,8 +26,9 @@ use super::served_queue::ServedQueue;
 use super::sessions::{ANSWER_TIMEOUT, Answer, Outcome, Sessions};
 use super::stats::Pace;
 use super::suspects::Suspects;
+use super::trial::Trial;
 use super::{Setup, Summary};
-use crate::model::{Event, Note, Sink, WorkerEvent};
+use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
 use crate::postgres::{Listener, Session};
 use crate::queue::Queue;
 
@@ -70,6 +71,8 @@ pub(super) struct Run {
     pub(super) unrecorded: u64,
     /// How long the machine had been suspended, as of the last check for overdue jobs.
     pub(super) asleep: Duration,
+    /// If it runs only one job.
+    pub(super) trial: Option<Trial>,
 }
 
 impl Run {
@@ -112,6 +115,7 @@ impl Run {
             deferrals: Deferrals::default(),
             unrecorded: 0,
             asleep: time_asleep(),
+            trial: None,
         }
     }
 
@@ -125,8 +129,20 @@ impl Run {
         if self.setup.until_empty {
             summary.left = self.count_left().await;
         }
+        if let Some(trial) = self.trial.take() {
+            let queues: Vec<&Queue> = self.served.iter().map(|served| &served.queue).collect();
+            let session = self.sessions.any().map(|(_, session)| session);
+            let report = trial.report(&queues, session.as_deref(), &summary).await;
+            self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
+        }
         self.sessions.close().await;
         summary
+    }
+
+    pub(super) fn note_for_trial(&mut self, error: &dyn Display) {
+        if let Some(trial) = &mut self.trial {
+            trial.error = Some(error.to_string());
+        }
     }
 
     pub(super) fn emit(&self, event: WorkerEvent) {
@@ -154,6 +170,9 @@ impl Run {
                 () = sleep_until(end.unwrap_or_else(Instant::now).into()), if end.is_some() => self.sessions.drop_all(),
             }
             if self.setup.until_empty && (self.served.iter().all(|s| s.claims_refused) || self.is_empty()) {
+                break;
+            }
+            if self.trial.as_ref().is_some_and(Trial::has_job) && self.inflight.is_empty() {
                 break;
             }
             self.wait().await;

@@ -223,9 +223,15 @@ pub(super) enum Outcome {
     /// A lost claim was undone. Holds the queue's index and the number of jobs given back.
     ClaimUndone(usize, u64),
     /// Holds the job, its token, its payload (`None` if the lease is lost), and the session to reuse.
-    PayloadFetched(Key, String, Result<Option<String>, HandlerError>, Option<Session>),
+    PayloadFetched(Key, String, Result<Option<Fetched>, HandlerError>, Option<Session>),
     HistoryRead(HistoryPoint),
     Recorded(usize, JobResults, Result<Finished, Error>),
+}
+
+pub(super) struct Fetched {
+    pub payload: String,
+    /// If the queue sends rows.
+    pub row: Option<String>,
 }
 
 /// A query for when the next job is due, sent after a claim that returned few jobs or none.

@@ -64,6 +64,21 @@ impl Own {
         queues.remove(0)
     }
 
+    /// Saves the profile that pgwake suggests for the table `tasks`, and returns its path.
+    pub fn suggested(&self) -> String {
+        self.profile(&self.ok(&["profile", "suggest", "tasks"]))
+    }
+
+    /// Runs a shell script for each due job, one at a time. Also returns what the scripts wrote into the file `$0`.
+    pub fn drain(&self, profile: &str, script: &str) -> (Ran, String) {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let work =
+            ["work", "-d", self.db.conninfo(), "--profile", profile, "--until-empty", "--concurrency", "1"];
+        let command = ["--", "sh", "-c", script, log.path().to_str().unwrap()];
+        let ran = program::run(&[&work[..], &command].concat(), &[], "");
+        (ran, std::fs::read_to_string(log.path()).unwrap())
+    }
+
     /// Saves a profile, and returns its path.
     pub fn profile(&self, text: &str) -> String {
         let path = program::home().join(format!("{}.toml", self.db.name));

@@ -119,8 +119,8 @@ async fn the_worker_key_reads_the_configuration_again() {
     fs::write(scene.home.join(".config/pgwake/config.toml"), "[worker]\ncommand = [\"true\"]\n").unwrap();
     // The first press may have found the new lines by now.
     screen.press("w");
-    screen.wait_for("Start a worker");
-    screen.press("\r");
+    screen.wait_for("one job first");
+    screen.press("a");
     scene.until("(select bool_and(status = 'done') from jobs)").await;
 }
 

@@ -6,6 +6,7 @@ mod guessed;
 mod jobs;
 mod on_call;
 mod one_connection;
+mod one_job_first;
 mod one_watch;
 mod replay;
 mod screen;

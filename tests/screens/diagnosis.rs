@@ -278,7 +278,7 @@ fn the_row_of_a_missing_worker_or_wake_up_offers_the_key_that_helps() {
     };
     let available = with(WorkerSetup::Available { handler: "send-mail".into() });
     assert_shows(&available, (80, 24), &["w start worker\n"]);
-    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["4 workers\n"]);
+    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["w start worker\n"]);
     assert_shows(&after_the_trigger_is_dropped(10, 0.1), (80, 24), &["n wake-up\n"]);
 }
 

@@ -237,25 +237,6 @@ fn w_starts_nothing_on_a_librarys_queue_or_on_a_chosen_queue_that_is_missing() {
 }
 
 #[test]
-fn w_on_a_hand_written_table_shows_the_caveats_or_what_is_missing() {
-    for (refusal, expected) in [(None, "No lease ends."), (Some("it has no key"), "it has no key")] {
-        let mut with = setup();
-        with.worker = WorkerSetup::Available { handler: "exec".into() };
-        let mut app = connected(with);
-        let mut server = app.live().server.clone().unwrap();
-        let caveats = vec!["No lease ends.".into()];
-        server.queues[0].library = Some("your application".into());
-        server.queues[0].work =
-            Some(pgwake::model::WorkFacts { refusal: refusal.map(Into::into), caveats });
-        send(&mut app, 1.0, Event::Link(pgwake::model::Link::Up(Box::new(server))));
-        keys(&mut app, "w");
-        let Some(Dialog::Text { lines, intent, .. }) = app.dialog() else { panic!("no dialog") };
-        assert_eq!(intent.is_some(), refusal.is_none());
-        assert!(lines.join(" ").contains(expected), "{lines:?}");
-    }
-}
-
-#[test]
 fn a_real_command_is_shown_before_the_worker_starts() {
     let mut with = setup();
     with.worker = WorkerSetup::Available { handler: "exec".into() };

@@ -5,6 +5,7 @@ pub fn effort<T>(usual: T, thorough: T) -> T {
 }
 
 /// For a list whose cases take the same path through pgwake, and differ only in what another test covers.
+#[allow(dead_code, reason = "only the tests with a server need it")]
 pub fn every_third<T>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     cases.into_iter().step_by(effort(3, 1))
 }

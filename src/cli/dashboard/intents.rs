@@ -12,7 +12,9 @@ use super::last_action::LastAction;
 use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::demo::Demo;
-use crate::model::{ActionEvent, Ended, Event, Intent, Sink, TableIntent, WorkerEvent};
+use crate::model::{
+    ActionEvent, DrainEvent, Ended, Event, Intent, Sink, TableEvent, TableIntent, WorkerEvent,
+};
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
 use crate::queue::QueueError;
@@ -63,6 +65,7 @@ pub(super) struct WorkerParts {
 struct RunningWorker {
     stop: Stop,
     task: JoinHandle<()>,
+    is_trial: bool,
 }
 
 impl IntentRunner {
@@ -138,7 +141,7 @@ impl IntentRunner {
                 let Some(mut intent) = intent else { break };
                 // A slow preview must hold up neither the next key nor quitting. Its popup is closed by then.
                 loop {
-                    let is_preview = matches!(intent, Intent::Preview(_));
+                    let is_preview = matches!(intent, Intent::Preview(_) | Intent::ReviewWork { .. });
                     let next = tokio::select! {
                         biased;
                         () = carry_out(&mut operator, &last_action, &worker, demo.as_ref(), intent) => break,
@@ -219,12 +222,12 @@ impl EmbeddedWorker {
         std::future::pending().await
     }
 
-    /// Stops the worker gracefully. Returns whether one was running.
+    /// Stops the worker gracefully. Returns whether one was running that may start again.
     async fn stop(&self) -> bool {
         // Keep the lock, so that a second caller also waits until the worker has stopped.
         let mut running = self.running.lock().await;
         let Some(old) = running.take() else { return false };
-        let was_running = !old.task.is_finished();
+        let was_running = !old.task.is_finished() && !old.is_trial;
         old.stop.stop();
         let _ = old.task.await;
         was_running
@@ -232,11 +235,28 @@ impl EmbeddedWorker {
 
     async fn start_again(&self) {
         let queues = self.queues.lock().await.clone();
-        self.start(queues).await;
+        self.start(queues, false).await;
     }
 
-    async fn start(&self, queues: Vec<String>) {
+    async fn review(&self, queues: Vec<String>) {
+        let configured = self.setup.lock().clone();
+        let reviews = match configured {
+            Some((mut setup, handler)) => {
+                setup.profiles = self.parts.profiles.borrow().clone();
+                worker::review(&setup, &queues, &handler).await.map_err(|error| error.to_string())
+            }
+            None => Err("no handler is configured".to_owned()),
+        };
+        self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Reviewed { queues, reviews })));
+    }
+
+    async fn start(&self, queues: Vec<String>, is_trial: bool) {
         let mut running = self.running.lock().await;
+        // A trial reports its job before it has closed its sessions.
+        if let Some(trial) = running.take_if(|worker| worker.is_trial) {
+            trial.stop.stop();
+            let _ = trial.task.await;
+        }
         if running.as_ref().is_some_and(|r| !r.task.is_finished()) {
             return;
         }
@@ -259,13 +279,14 @@ impl EmbeddedWorker {
         let (stop, stopped) = Stop::new();
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
         let task = tokio::spawn(async move {
-            let ended = worker::run_on(setup, &queues, handler, listener, sink.clone(), stopped).await;
+            let scope = worker::Scope { names: &queues, is_trial };
+            let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
             if let Err(error) = ended {
                 let trouble = Some(error.to_string());
                 sink.emit(Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));
             }
         });
-        *running = Some(RunningWorker { stop, task });
+        *running = Some(RunningWorker { stop, task, is_trial });
     }
 }
 
@@ -300,7 +321,9 @@ async fn carry_out(
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
         }
         Intent::FindHandler => worker.find_handler(),
-        Intent::StartWorker { queues } => worker.start(queues.clone()).await,
+        Intent::StartWorker { queues } => worker.start(queues.clone(), false).await,
+        Intent::TryOneJob { queues } => worker.start(queues.clone(), true).await,
+        Intent::ReviewWork { queues } => worker.review(queues.clone()).await,
         Intent::Worker { on: true } => worker.start_again().await,
         Intent::Worker { on: false } => {
             worker.stop().await;

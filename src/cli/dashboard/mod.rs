@@ -14,7 +14,7 @@ use std::time::Instant;
 use clap::Args;
 use tokio::sync::{mpsc, watch};
 
-use super::handler::{JobHandler, configured_queues};
+use super::handler::{JobHandler, configured_queues, words_of};
 use super::options::settings;
 use super::screen::event_loop::{self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions};
 use super::screen::source::{Live, Source};
@@ -41,9 +41,12 @@ pub struct DashboardArgs {
     /// Time between samples [default: 1s].
     #[arg(long, value_name = "TIME")]
     pub interval: Option<String>,
-    /// Handler of the embedded worker [default: as in the configuration file]. exec runs the command from that file.
+    /// Handler of the embedded worker [default: as in the configuration file]. exec runs a command.
     #[arg(long, value_name = "HANDLER")]
     pub handler: Option<config::HandlerKind>,
+    /// Command that the embedded worker runs for each job, as in a shell [default: as in the configuration file].
+    #[arg(long, value_name = "COMMAND")]
+    pub command: Option<String>,
     /// Queue for the embedded worker. Repeat it for several [default: as in the configuration file, or the one shown].
     #[arg(long, value_name = "QUEUE")]
     pub work_on: Vec<String>,
@@ -93,10 +96,15 @@ pub(super) fn prepare(
     let Options { connect, config: found, target, .. } = options;
     let read_only = if args.read_only { Some("--read-only".to_owned()) } else { options.why_read_only() };
     sampler.read_only.clone_from(&read_only);
-    let (handler, why_none) = match JobHandler::find(args.handler, &[], None, &found.settings.handling) {
+    let command = words_of(args.command.as_deref().unwrap_or_default());
+    if args.command.is_some() && command.is_empty() {
+        return Err(Failure::usage("--command: is empty; give a program, as in --command './job --flag'"));
+    }
+    let (handler, why_none) = match JobHandler::find(args.handler, &command, None, &found.settings.handling)
+    {
         Ok(handler) => (handler, None),
         // A misconfigured handler in the configuration file must not keep the dashboard from opening.
-        Err(failure) if args.handler.is_none() => (None, Some(failure.line)),
+        Err(failure) if args.handler.is_none() && command.is_empty() => (None, Some(failure.line)),
         Err(failure) => return Err(failure),
     };
     let mut setup = state::Setup::new(sampler.conninfo.address());
@@ -133,7 +141,8 @@ fn how_to_configure(found: &settings::LoadedSettings) -> String {
     let file =
         found.path.as_ref().map_or("the configuration file".to_owned(), |path| path.display().to_string());
     format!(
-        "Add these lines to {}, then press w again:\n\n[worker]\ncommand = [\"./job\", \"--flag\"]\n\n\
+        "Start pgwake again as you did, and add the command that runs one job:\n\npgwake … --command './job --flag'\n\n\
+         Or add these lines to {}, then press w again:\n\n[worker]\ncommand = [\"./job\", \"--flag\"]\n\n\
          For practice: start pgwake with --handler simulate or noop, on a queue marked as scratch.",
         crate::text::clean(&file)
     )

@@ -138,9 +138,19 @@ impl TableGuide {
             self.draft(&name).into_iter().for_each(|earlier| draft.keep_reasons(earlier));
             self.keep(&name, name.clone(), draft);
         }
-        let lines = self.draft(&name).map(Draft::lines).unwrap_or_default();
-        let (table, is_unsaved) = (profile.typed_table(), profile.is_guessed());
-        Ok(TableEvent::Reading(TableReading { queue: name, table, lines, is_unsaved }))
+        let mut reading = TableReading {
+            queue: name.clone(),
+            table: profile.typed_table(),
+            lines: Vec::new(),
+            is_unsaved: profile.is_guessed(),
+        };
+        if let Ok(draft) = self.draft(&name) {
+            // The fixes depend on the answers, so the draft gets them only when it's saved.
+            let fixes = draft.clone().fit_writes(&session).await?;
+            reading.is_unsaved |= !fixes.is_empty();
+            reading.lines = [draft.lines(), fixes].concat();
+        }
+        Ok(TableEvent::Reading(reading))
     }
 
     /// Puts a profile in the place of the queue `before`, unless the server refuses its statements.
@@ -187,6 +197,7 @@ impl TableGuide {
                 folder.join(file_name(draft.name()))
             }
         };
+        draft.fit_writes(&self.session().await?).await?;
         let (text, shown) = (draft.to_toml(), path.display().to_string());
         Profile::parse(&text, &shown)?;
         write_profile(&folder, &path, &text)

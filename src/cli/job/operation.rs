@@ -306,6 +306,7 @@ async fn act(
         if preview.typed_confirmation.is_some() && !args.live {
             return Err(Some(format!("{warnings} Add --live to release it anyway")));
         }
+        print_warnings(&preview.differences);
     } else {
         let (what, answer) =
             preview.typed_confirmation.clone().unwrap_or_else(|| ("yes".to_owned(), "yes".to_owned()));

@@ -1,6 +1,7 @@
 //! Jobs are due, and nobody works on them.
 
 use super::{Clues, Culprit, Facts, Judged, Since, figures, finding};
+use crate::diagnosis::stuck_jobs::abandoned_jobs;
 use crate::diagnosis::summary::{Step, Summary};
 use crate::model::{LibraryWorker, Trouble};
 use crate::text::{age, ago, count, counted};
@@ -18,7 +19,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(|_, row| vec![Summary { step: Step::StartWorker, ..row }]),
+    rows: Rows::By(|facts, row| vec![Summary { step: Step::StartWorker, stuck: abandoned_jobs(facts), ..row }]),
     leads_to: LeadsTo::Workers,
 }
 

@@ -23,6 +23,9 @@ pub(in crate::queue) struct Completed {
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
     pub zone: Option<ZoneWatch>,
     pub work: WorkPlan,
+    /// The profile's layout with its state column and its clocks, unless it needed neither.
+    pub layout: Option<Box<Layout>>,
+    pub lacks_running_state: bool,
 }
 
 /// `has_zoneless_times` says whether the table has a `timestamp` column.
@@ -32,8 +35,12 @@ pub(super) async fn complete(
     channels: &ChannelFinder,
     has_zoneless_times: bool,
 ) -> Result<Completed, Error> {
-    let is_simple =
-        |layout: &Layout| !has_zoneless_times && layout.times.is_empty() && !layout.channel_is_default;
+    let is_simple = |layout: &Layout| {
+        !has_zoneless_times
+            && layout.times.is_empty()
+            && !layout.channel_is_default
+            && !layout.has_own_rules()
+    };
     let needs_shape = match (&profile.library, &profile.layout) {
         (Some(library), _) => library.job.by_id.is_empty() || library.has_zone(),
         (None, Some(layout)) => !profile.is_plain() || !profile.has_lease() || !is_simple(layout),
@@ -107,19 +114,23 @@ async fn complete_layout(
         completed.doubt = layout.doubt;
     }
     let seeks_zone = watches || !profile.is_plain() && session.purpose() == Purpose::Work;
+    let stated = layout.clone();
     if !seeks_zone {
         layout.zone.get_or_insert_with(|| time.zone.clone());
     }
     let is_open =
         |(name, clock): (&String, &Clock)| *clock == Clock::Unknown && !layout.times.contains_key(name);
-    let stated = layout.clone();
     if clocks_of(&layout, shape, &time).iter().any(is_open) {
         settle_clocks(session, shape, &mut layout).await?;
     }
     let clocks = clocks_of(&layout, shape, &time);
     let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
     let mut why_unknown = None;
-    if seeks_zone && let Some(column) = column_to_watch(sql, &stated) {
+    let writes_zoneless_lease = session.purpose() == Purpose::Work
+        && sql.column(Role::LockedUntil).is_some_and(|end| end.kind == Kind::Timestamp);
+    if (seeks_zone || writes_zoneless_lease)
+        && let Some(column) = column_to_watch(sql, &stated)
+    {
         let watch = ZoneWatch::of_column(session, profile, shape, column, &time.zone).await?;
         if let Choice::Unknown(why) = &watch.choice {
             why_unknown = Some(why.clone());
@@ -136,12 +147,19 @@ async fn complete_layout(
         (profile.columns, profile.states) = Default::default();
         profile.library = Some(Box::new(library));
     }
-    if !profile.has_lease() && !layout.is_guessed {
+    if (!profile.has_lease() || layout.has_own_rules()) && !layout.is_guessed {
         completed.work = match why_unknown {
             Some(why) => WorkPlan::Refused(why),
             None => WorkPlan::of(session, shape, &layout, &time).await?,
         };
     }
+    completed.lacks_running_state = sql.lacks_running_state();
+    if completed.lacks_running_state
+        && let Err(why) = sql.ensure_workable()
+    {
+        completed.work = WorkPlan::Refused(why);
+    }
+    completed.layout = Some(Box::new(layout));
     Ok(completed)
 }
 

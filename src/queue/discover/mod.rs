@@ -15,6 +15,9 @@ mod recognize;
 mod releases;
 mod statements;
 mod work_plan;
+mod work_review;
+mod work_terms;
+mod writes;
 mod zone;
 
 pub(crate) use catalog_stamp::CatalogStamp;
@@ -29,4 +32,5 @@ pub use open::{Problem, QueueError};
 pub use recognize::read_table_shape;
 pub(crate) use recognize::{Candidates, ChannelSigns, Draft, find_mistakes};
 pub(crate) use releases::{release_warnings, unsupported_releases};
+pub(crate) use work_review::WriteReview;
 pub(crate) use zone::{LeaseDoubt, SECOND_LOOK};

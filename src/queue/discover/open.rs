@@ -169,6 +169,7 @@ impl Table {
             is_partitioned: self.kind == "p",
             audit: extras.audit,
             audit_actions: extras.audit_actions,
+            sent_rows: Default::default(),
         }
     }
 }

@@ -4,7 +4,7 @@ use super::work_plan::WorkPlan;
 use crate::postgres::{Error, Session};
 use crate::queue::observe::place_states;
 use crate::queue::plans::MissingFigures;
-use crate::queue::sql::{Builder, LibraryBuilder, Statements};
+use crate::queue::sql::{Builder, LibraryBuilder, SentRows, Statements, Types};
 use crate::queue::{Inner, Queue};
 
 impl Statements {
@@ -30,19 +30,30 @@ impl Queue {
         let figures = builder.trials().into_iter().map(|(figure, _)| figure);
         missing.avoid_indexes(figures, "counting takes the server too long");
         place_states(session, &builder, &mut missing).await?;
-        Ok(Self::of(Inner {
+        Ok(self.rebuilt(missing, old.types.clone()))
+    }
+
+    /// The same queue, with claims that also return whole rows.
+    pub(crate) fn sending_rows(&self, sent_rows: SentRows) -> Self {
+        self.rebuilt(self.inner.missing.clone(), Types { sent_rows, ..self.inner.types.clone() })
+    }
+
+    fn rebuilt(&self, missing: MissingFigures, types: Types) -> Self {
+        let old = &*self.inner;
+        let builder = LibraryBuilder::new(&old.profile, &old.library, &types);
+        Self::of(Inner {
             sql: Statements::build(&builder, &missing, &old.completed.work),
             missing,
             profile: old.profile.clone(),
             library: old.library.clone(),
             pauses: old.pauses.clone(),
-            types: old.types.clone(),
+            types,
             completed: old.completed.clone(),
             sequence: old.sequence.clone(),
             index_schema: old.index_schema.clone(),
             refused: Default::default(),
             postponed: Default::default(),
             ..*old
-        }))
+        })
     }
 }

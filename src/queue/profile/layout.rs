@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer};
 
 use super::Profile;
 use super::vocabulary::usual_words;
+use super::writes::{SortKey, Transition, Writes, Written};
 use crate::model::{Fencing, JobState, text_enum};
 use crate::text::clean;
 
@@ -99,6 +100,16 @@ pub struct Layout {
     /// With this key, pgwake's workers can claim the jobs.
     pub(in crate::queue) fencing: Option<Fencing>,
     pub(in crate::queue) attempts_count: Option<AttemptsCount>,
+    /// The application's limit, for jobs that have none in a column.
+    pub(in crate::queue) attempt_limit: Option<u32>,
+    /// The order of claims, before the due time. See [`SortKey`].
+    #[serde(default)]
+    pub(in crate::queue) order: Values,
+    #[serde(default)]
+    pub(in crate::queue) writes: Writes,
+    /// Whether a worker invents no word for running, and doesn't start if the table would reject a write.
+    #[serde(default)]
+    pub(in crate::queue) strict: bool,
     pub(in crate::queue) late_result: Option<String>,
     /// The time zone of all columns without one.
     pub(in crate::queue) zone: Option<String>,
@@ -234,6 +245,33 @@ impl Layout {
         self.columns.iter().flat_map(|(role, names)| names.0.iter().map(|name| (*role, name.as_str())))
     }
 
+    pub(in crate::queue) fn is(&self, column: &str, roles: &[Role]) -> bool {
+        self.roles().any(|(role, name)| name == column && roles.contains(&role))
+    }
+
+    pub(in crate::queue) fn uses(&self, column: &str) -> bool {
+        self.is(column, &Role::ALL)
+            || self.writes.values().any(|columns| columns.contains_key(column))
+            || self.sort_keys().any(|key| key.column == column)
+    }
+
+    pub(in crate::queue) fn writes_of(&self, at: Transition) -> impl Iterator<Item = (&String, &Written)> {
+        self.writes.get(&at).into_iter().flatten()
+    }
+
+    pub(in crate::queue) fn written(&self, at: Transition, column: &str) -> Option<Written> {
+        self.writes.get(&at)?.get(column).copied()
+    }
+
+    pub(in crate::queue) fn sort_keys(&self) -> impl Iterator<Item = SortKey<'_>> {
+        self.order.0.iter().map(|text| SortKey::parse(text))
+    }
+
+    /// Whether a worker can't serve the table like pgwake's own, even with `fencing`.
+    pub(in crate::queue) fn has_own_rules(&self) -> bool {
+        self.attempt_limit.is_some() || !self.order.0.is_empty() || !self.writes.is_empty()
+    }
+
     /// The words of a state. pgwake writes the first.
     pub(in crate::queue) fn words(&self, state: JobState) -> &[String] {
         self.states.get(&state).map_or(&[], |words| &words.0)
@@ -303,6 +341,9 @@ impl Layout {
             ("every_row_waits".to_owned(), self.every_row_waits.then(|| "true".to_owned())),
             one("fencing", fencing),
             one("attempts_count", count),
+            ("attempt_limit".to_owned(), self.attempt_limit.map(|limit| limit.to_string())),
+            ("order".to_owned(), toml_list(&self.order.0)),
+            ("strict".to_owned(), self.strict.then(|| "true".to_owned())),
             one("late_result", self.late_result.as_deref()),
             one("zone", self.zone.as_deref()),
             ("usual_words".to_owned(), (!usual.is_empty()).then(|| format!("[{}]", usual.join(", ")))),
@@ -321,7 +362,13 @@ impl Layout {
             ("conditions", conditions),
             ("unknown", self.unknown.iter().map(|(state, why)| one(state.word(), Some(why))).collect()),
         ];
-        sections.into_iter().map(|(name, keys)| toml_section(name, keys, note)).collect()
+        let mut text: String =
+            sections.into_iter().map(|(name, keys)| toml_section(name, keys, note)).collect();
+        for (at, columns) in &self.writes {
+            let keys = columns.iter().map(|(name, how)| one(&toml_text(name), Some(how.key()))).collect();
+            text += &toml_section(&format!("writes.{}", at.key()), keys, note);
+        }
+        text
     }
 }
 
@@ -351,7 +398,7 @@ fn toml_list(values: &[String]) -> Option<String> {
 }
 
 /// A TOML string that's safe to show: characters that [`clean`] would replace are escaped.
-fn toml_text(value: &str) -> String {
+pub(in crate::queue) fn toml_text(value: &str) -> String {
     let escape = |c: char| match c {
         '"' | '\\' => format!("\\{c}"),
         c if c == ' ' || clean(&c.to_string()) == c.to_string() => c.to_string(),
@@ -373,6 +420,10 @@ mod tests {
         layout.set_word("0", Some(JobState::Ready));
         layout.times.insert(odd.to_owned(), "UTC".to_owned());
         layout.usual_words.push(JobState::Running);
+        layout.writes.entry(Transition::Claim).or_default().insert(odd.to_owned(), Written::LeaseEnd);
+        layout.order.0.push(format!("{odd} desc"));
+        layout.attempt_limit = Some(3);
+        layout.strict = true;
         layout.conditions.failed = Some("t.tries >= 3".to_owned());
         let text = layout.to_toml(&|key| Some(format!("about {key}: {odd}")));
         assert!(!text.contains('\u{202e}'), "{text}");

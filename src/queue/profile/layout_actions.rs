@@ -1,11 +1,13 @@
 //! Release, retry, give up and run now, for every profile that names columns.
 
-use super::creation::{records_creation, why_fixed};
+use super::creation::why_fixed;
 use super::give_up_note::GiveUpNote;
 use super::layout::{AttemptsCount, Role};
 use super::layout_sql::LayoutSql;
 use super::library::Library;
 use super::shape::Column;
+use super::update::Update;
+use super::writes::Transition;
 use super::{ActionSql, OutcomeRule, SkipRule};
 use crate::model::JobState;
 use crate::text::{clean, quote_ident, quote_literal};
@@ -17,110 +19,35 @@ pub(super) const LEASE: [Role; 5] =
     [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken, Role::HeartbeatAt];
 const ENDS: [Role; 4] = [Role::FailedAt, Role::CancelledAt, Role::FinishedAt, Role::DoneAt];
 
-struct Assignment<'a> {
-    column: &'a Column,
-    value: String,
-}
-
-/// The values that an action gives to columns.
-pub(super) struct Update<'a> {
-    pub table: LayoutSql<'a>,
-    assignments: Vec<Assignment<'a>>,
-}
-
-impl<'a> Update<'a> {
-    pub(super) fn of(table: LayoutSql<'a>) -> Self {
-        Self { table, assignments: Vec::new() }
-    }
-
-    /// The first value for a column counts. The time of creation is never written.
-    pub(super) fn set(&mut self, column: &'a Column, value: impl Into<String>) {
-        let is_set = self.assignments.iter().any(|known| known.column.name == column.name);
-        if !is_set && !records_creation(&column.name, self.table.layout.column(Role::CreatedAt)) {
-            self.assignments.push(Assignment { column, value: value.into() });
-        }
-    }
-
-    /// Returns whether the state has a word.
-    fn write_word(&mut self, state: JobState) -> bool {
-        let status = self.table.column(Role::Status);
-        let (Some(status), Some(word)) = (status, self.table.layout.words(state).first()) else {
-            return false;
-        };
-        self.set(status, quote_literal(word));
-        true
-    }
-
-    pub(super) fn clear(&mut self, roles: &[Role]) {
-        for role in roles {
-            let Some(column) = self.table.column(*role) else { continue };
-            if let Some(value) = column.no_mark() {
-                self.set(column, value);
-            } else if *role == Role::LockedUntil {
-                // A lease whose end can't be null ends now.
-                self.mark(*role);
-            }
-        }
-    }
-
-    /// Returns whether there is such a column, and pgwake knows what to write into it.
-    pub(super) fn mark(&mut self, role: Role) -> bool {
-        let Some(column) = self.table.column(role) else { return false };
-        let Some(value) = self.table.mark_of(column) else { return false };
-        self.set(column, value);
-        true
-    }
-
-    /// Does one update where the condition holds, and the other elsewhere.
-    pub(super) fn either(condition: &str, then: &Self, otherwise: &Self) -> Self {
-        let mut update = Self::of(then.table);
-        for Assignment { column, .. } in then.assignments.iter().chain(&otherwise.assignments) {
-            let one = then.value_of(column);
-            let other = otherwise.value_of(column);
-            if one == other {
-                update.set(column, one);
-            } else {
-                update.set(column, format!("case when {condition} then {one} else {other} end"));
-            }
-        }
-        update
-    }
-
-    fn value_of(&self, column: &Column) -> String {
-        let assigned = self.assignments.iter().find(|known| known.column.name == column.name);
-        assigned.map_or_else(|| column.sql(), |known| known.value.clone())
-    }
-
-    /// The items of a SET list.
-    pub(super) fn items(&self) -> Vec<String> {
-        self.assignments.iter().map(|a| format!("{} = {}", quote_ident(&a.column.name), a.value)).collect()
-    }
-
-    fn make_due(&mut self) {
-        for column in self.table.due_columns() {
-            if let Some(now) = self.table.now_in(column) {
-                self.set(column, now);
-            }
-        }
-    }
-
+impl Update<'_> {
     /// In an application's table, the effect names every column that changes. `refusal` applies if none does.
     fn into_action(mut self, effect: &str, refusal: &str) -> ActionSql {
-        if self.assignments.is_empty() {
+        if self.columns().next().is_none() {
             return refuse(refusal);
         }
         self.mark(Role::UpdatedAt);
-        let (mut set, mut names) = (Vec::new(), Vec::new());
-        for Assignment { column, value } in &self.assignments {
-            set.push(format!("{} = {value}", quote_ident(&column.name)));
-            names.push(clean(&column.name));
-        }
+        let set = self.items();
+        let names: Vec<String> = self.columns().map(|column| clean(&column.name)).collect();
         let mut effect = effect.to_owned();
         if self.table.shape.schema != "pgwake" {
             effect += &format!(" This changes {}.", names.join(", "));
         }
         ActionSql { set: Some(set.join(", ")), effect: Some(effect), ..ActionSql::default() }
     }
+}
+
+pub(in crate::queue) struct Retry<'a> {
+    pub update: Update<'a>,
+    effect: String,
+}
+
+/// A new value for `most`. The upper bound keeps an overflow from failing an action on many jobs.
+fn with_one_attempt_left(made: &Column, most: &Column) -> String {
+    let made = made.sql();
+    let limit = most.sql();
+    format!(
+        "case when {made} >= nullif({limit}, 0) and {made} < {MAX_ATTEMPTS} then {made} + 1 else {limit} end"
+    )
 }
 
 fn refuse(why: &str) -> ActionSql {
@@ -159,8 +86,8 @@ impl<'a> LayoutSql<'a> {
         library.job.given_up = self.is_given_up();
     }
 
-    fn release(self) -> ActionSql {
-        let mut update = Update::of(self);
+    pub(in crate::queue) fn releasing(self) -> Update<'a> {
+        let mut update = Update::at(self, Transition::Release);
         update.clear(&LEASE);
         update.write_word(JobState::Ready);
         // In an outbox, the message that has waited longest is sent first.
@@ -175,8 +102,29 @@ impl<'a> LayoutSql<'a> {
                 format!("{} + coalesce({} <= {now}, false)::int", expiries.sql(), until.sql()),
             );
         }
+        // The application may claim only jobs with an attempt left.
+        match (self.number(Role::Attempts), self.number(Role::MaxAttempts), self.layout.attempt_limit) {
+            (Some(made), None, Some(limit)) => {
+                let count = made.sql();
+                update.set(made, format!("case when {count} >= {limit} then {limit} - 1 else {count} end"));
+            }
+            (Some(made), Some(most), _)
+                if self.layout.strict && self.layout.has_all_words(JobState::Failed) =>
+            {
+                update.set(most, with_one_attempt_left(made, most));
+            }
+            _ => {}
+        }
+        update
+    }
+
+    fn release(self) -> ActionSql {
         let effect = format!("It becomes ready again, and any worker can take it.{}", self.goes_ahead());
-        let mut action = update.into_action(&effect, "no column marks running jobs");
+        let mut action = self.releasing().into_action(&effect, "no column marks running jobs");
+        if let Some(when) = self.is_cancelled() {
+            let says = "cancelled, because it has the mark for that".to_owned();
+            action.outcomes.push(OutcomeRule { when, says, only_if: None });
+        }
         if let (Some(made), Some(most)) = (self.number(Role::Attempts), self.number(Role::MaxAttempts))
             && !self.layout.has_all_words(JobState::Failed)
         {
@@ -187,8 +135,9 @@ impl<'a> LayoutSql<'a> {
         action
     }
 
-    fn retry(self) -> ActionSql {
-        let mut update = Update::of(self);
+    /// The error says why a retry is refused.
+    pub(in crate::queue) fn retrying(self) -> Result<Retry<'a>, &'static str> {
+        let mut update = Update::at(self, Transition::Retry);
         update.clear(&LEASE);
         update.write_word(JobState::Ready);
         update.make_due();
@@ -200,22 +149,21 @@ impl<'a> LayoutSql<'a> {
         let is_undone =
             [Role::Status, Role::RunAt, Role::LastError].iter().any(|role| is_in(failed_if, *role));
         match (self.number(Role::Attempts), self.number(Role::MaxAttempts)) {
-            (Some(made), None) if is_in(failed_if, Role::Attempts) => {
-                update.set(made, "0");
-                effect += " Its attempts start from 0.";
-            }
+            (Some(made), None) if is_in(failed_if, Role::Attempts) => update.set(made, "0"),
             _ if !failed_if.is_empty() && !is_undone => {
-                return refuse("pgwake doesn't know how to undo conditions.failed");
+                return Err("pgwake doesn't know how to undo conditions.failed");
             }
+            (Some(made), None) if self.layout.attempt_limit.is_some() => update.set(made, "0"),
             // The count isn't reset. If holder and attempt number are the fencing token, a number that's used again
-            // would let a late worker finish the new run. The upper bound keeps an overflow from failing a bulk retry.
+            // would let a late worker finish the new run.
             (Some(made), Some(most)) => {
-                let (made, limit) = (made.sql(), most.sql());
-                let is_used_up = format!("{made} >= nullif({limit}, 0) and {made} < {MAX_ATTEMPTS}");
-                update.set(most, format!("case when {is_used_up} then {made} + 1 else {limit} end"));
+                update.set(most, with_one_attempt_left(made, most));
                 effect += " If its attempts are used up, one more is allowed.";
             }
             _ => {}
+        }
+        if self.number(Role::Attempts).is_some_and(|made| update.value_of(made) == "0") {
+            effect += " Its attempts start from 0.";
         }
         update.clear(&ENDS);
         if let Some(expiries) = self.number(Role::Expiries) {
@@ -232,6 +180,14 @@ impl<'a> LayoutSql<'a> {
                 format!("case when {} then {} else {} end", note.is_there, note.removed, error.sql()),
             );
         }
+        Ok(Retry { update, effect })
+    }
+
+    fn retry(self) -> ActionSql {
+        let Retry { update, mut effect } = match self.retrying() {
+            Ok(retry) => retry,
+            Err(why) => return refuse(why),
+        };
         effect += &self.goes_ahead();
         if self.give_up().is_offered() && !self.shows_stops() {
             effect +=
@@ -294,8 +250,7 @@ impl<'a> LayoutSql<'a> {
                 signs.push(format!("{} = {}", status.sql(), quote_literal(word)));
             }
         }
-        let marker = self.column(Role::CancelledAt).filter(|column| column.no_mark().is_some());
-        signs.extend(marker.map(|column| column.marks(true)));
+        signs.extend(self.is_cancelled());
         signs.extend(self.note().map(|note| note.is_there));
         (!signs.is_empty()).then(|| signs.join(" or "))
     }
@@ -336,7 +291,7 @@ impl<'a> LayoutSql<'a> {
         GiveUpNote::of(self.column(Role::LastError)?)
     }
 
-    pub(super) fn number(self, role: Role) -> Option<&'a Column> {
+    pub(in crate::queue) fn number(self, role: Role) -> Option<&'a Column> {
         self.column(role).filter(|column| column.kind.is_number())
     }
 }

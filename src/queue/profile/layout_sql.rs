@@ -82,6 +82,10 @@ impl<'a> LayoutSql<'a> {
         self.shape.column(self.layout.column(role)?)
     }
 
+    pub(super) fn columns(self, role: Role) -> impl Iterator<Item = &'a Column> {
+        self.layout.all(role).iter().filter_map(move |name| self.shape.column(name))
+    }
+
     /// The rules of all states. Those for waiting rows say `Ready`, whenever the rows are due.
     pub(in crate::queue) fn rules(self) -> Vec<Rule> {
         let deleted = self.column(Role::DeletedAt);
@@ -139,7 +143,8 @@ impl<'a> LayoutSql<'a> {
         rules
     }
 
-    /// In the order in which they count. A state that has all its words needs no marker.
+    /// In the order in which they count. A state that has all its words needs no marker, but a request to cancel counts
+    /// before a worker has written the word.
     fn markers(self) -> Vec<Marker> {
         let of_column = |state, role| {
             let column = self.column(role)?;
@@ -156,7 +161,10 @@ impl<'a> LayoutSql<'a> {
             is_set: format!("({condition})"),
             is_unset: format!("({condition}) is not true"),
         };
-        let can_mark = |role: &Role| self.column(*role).is_some_and(|column| column.no_mark().is_some());
+        let can_mark = |role: &Role| {
+            let is_due_time = |column| self.layout.has(Role::Status) && self.is_due_time(column);
+            self.column(*role).is_some_and(|column| column.no_mark().is_some() && !is_due_time(column))
+        };
         let lock = [Role::LockedAt, Role::LockedUntil, Role::LockedBy].into_iter().find(can_mark);
         let used_up = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts));
         let used_up = used_up.map(|(made, most)| format!("{} >= nullif({}, 0)", made.sql(), most.sql()));
@@ -169,12 +177,14 @@ impl<'a> LayoutSql<'a> {
             ended_badly,
             of_column(JobState::Done, Role::DoneAt),
             of_column(JobState::Failed, Role::FailedAt),
-            of_column(JobState::Cancelled, Role::CancelledAt),
+            self.cancel_marker(),
             of_column(JobState::Done, Role::FinishedAt).filter(|_| !self.layout.has(Role::Status)),
             lock.and_then(|role| of_column(JobState::Running, role)),
             used_up.map(|condition| of_condition(Some(JobState::Failed), &condition)),
         ];
-        let is_needed = |marker: &Marker| marker.state.is_some_and(|s| !self.layout.has_all_words(s));
+        let is_needed = |marker: &Marker| {
+            marker.role == Role::CancelledAt || marker.state.is_some_and(|s| !self.layout.has_all_words(s))
+        };
         let by_conditions = [
             (Some(JobState::Done), &conditions.done),
             (Some(JobState::Failed), &conditions.failed),
@@ -187,6 +197,35 @@ impl<'a> LayoutSql<'a> {
             .filter(is_needed)
             .chain(by_conditions.into_iter().flatten())
             .collect()
+    }
+
+    fn cancel_marker(self) -> Option<Marker> {
+        let is_unset: Vec<String> = self.cancel_marks().map(|column| column.marks(false)).collect();
+        Some(Marker {
+            state: Some(JobState::Cancelled),
+            role: Role::CancelledAt,
+            is_set: self.is_cancelled()?,
+            is_unset: all(is_unset.iter()),
+        })
+    }
+
+    pub(in crate::queue) fn cancel_marks(self) -> impl Iterator<Item = &'a Column> {
+        self.columns(Role::CancelledAt).filter(|column| column.no_mark().is_some())
+    }
+
+    /// Whether a row has a mark for cancelled. `None` without such a column.
+    pub(super) fn is_cancelled(self) -> Option<String> {
+        self.cancel_marks().next()?;
+        Some(any(self.cancel_marks().map(|column| column.marks(true))))
+    }
+
+    /// The rows in this state. `Ready` includes those that aren't due yet.
+    pub(in crate::queue) fn is_in(self, state: JobState) -> String {
+        any(self.rules().into_iter().filter(|rule| rule.state == state).map(|rule| rule.condition))
+    }
+
+    pub(in crate::queue) fn is_due_time(self, column: &Column) -> bool {
+        self.due_columns().any(|due| due.name == column.name)
     }
 
     /// Splits a rule for waiting rows into ready and scheduled ones.
@@ -240,7 +279,10 @@ impl<'a> LayoutSql<'a> {
         unknown
     }
 
-    fn clock(self, column: &Column) -> &'a Clock {
+    pub(in crate::queue) fn clock(self, column: &Column) -> &'a Clock {
+        if column.kind == Kind::Timestamptz {
+            return &Clock::Native;
+        }
         self.clocks.get(&column.name).unwrap_or(&Clock::Unknown)
     }
 
@@ -253,7 +295,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// The present, as this column would store it.
-    pub(super) fn now_in(self, column: &Column) -> Option<String> {
+    pub(in crate::queue) fn now_in(self, column: &Column) -> Option<String> {
         match self.clock(column) {
             Clock::Native => Some("now()".to_owned()),
             Clock::Zone(zone) => Some(format!("(now() at time zone {})", quote_literal(zone))),
@@ -263,7 +305,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// The value that marks a row: the present, or else a flag's.
-    pub(super) fn mark_of(self, column: &Column) -> Option<String> {
+    pub(in crate::queue) fn mark_of(self, column: &Column) -> Option<String> {
         if column.kind == Kind::Bool {
             return Some("true".to_owned());
         }

@@ -1,19 +1,25 @@
-//! What pgwake's worker reads and writes in a table whose profile names columns, but has no `fencing` with a lease.
+//! What pgwake's worker reads and writes in a table whose profile names columns, unless it's served like pgwake's own.
 //!
 //! These are pieces for the statements in `work/sql`, which explain the parameters and the input row `f`.
 
 use super::Profile;
 use super::expr::FAILURES;
 use super::layout::{AttemptsCount, Role};
-use super::layout_actions::{LEASE, Update};
+use super::layout_actions::LEASE;
 use super::layout_sql::{LayoutSql, any, unclear_clock};
 use super::library::Library;
 use super::shape::{Column, Kind};
+use super::update::Update;
+use super::writes::Transition;
 use crate::model::JobState;
 use crate::text::quote_literal;
 
 /// A shorter column can't tell workers or claims apart.
 const SHORTEST_NAME: i32 = 12;
+const NO_RUNNING_STATE: &str = "the table has no state for running jobs, so only an open transaction could hold one, \
+                                and pgwake keeps none open while a job runs";
+const NO_RUNNING_WORD: &str = "no word for running jobs is known, and your application would never pick up an invented \
+                               one; if it has such a word, give it as running under [states]";
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct WorkSql {
@@ -30,7 +36,9 @@ pub(in crate::queue) struct WorkSql {
     pub is_later: String,
     /// The due time with a zone. It's never null.
     pub due: String,
-    pub order: String,
+    pub due_order: String,
+    /// The order of claims, if the profile gives one.
+    pub own_order: Option<String>,
     pub lease_end: Option<LeaseEnd>,
     /// Whether a job became due later than it was created, so that no wake-up announced it.
     pub is_timed: String,
@@ -50,7 +58,7 @@ pub(in crate::queue) struct WorkSql {
 pub(in crate::queue) struct LeaseEnd {
     /// With a zone.
     pub time: String,
-    /// Whether the job is running, and its lease has an end.
+    /// Whether the job is running, its lease has an end, and nobody has cancelled it.
     pub is_leased: String,
     pub is_over: String,
 }
@@ -77,7 +85,6 @@ impl<'a> LayoutSql<'a> {
         let mut profile = self.layout.clone().into_profile();
         profile.schema.clone_from(&self.shape.schema);
         profile.table.clone_from(&self.shape.table);
-        let cleared: Vec<Role> = LEASE.into_iter().filter(|role| !kept.contains(role)).collect();
         Ok(WorkSql {
             profile,
             id: library.job.id.clone(),
@@ -87,27 +94,47 @@ impl<'a> LayoutSql<'a> {
             is_ready: self.waits_as(JobState::Ready),
             is_later: self.waits_as(JobState::Scheduled),
             due,
-            order: self.claim_order(&library),
+            due_order: self.due_order(&library),
+            own_order: self.own_order(&library),
             lease_end: self.end_of_claim(&library),
             is_timed,
             is_exhausted: if counts_crashes { self.is_last_attempt() } else { "false".to_owned() },
             holds_delays: self.delay_column().is_some(),
 
-            set_claimed: self.set_claimed(),
+            set_claimed: self.claiming().items(),
             set_renewed: self.renewal().items(),
-            set_done: self.set_done(&cleared),
-            set_failed: self.set_failed(&cleared),
+            set_done: self.finishing(kept).items(),
+            set_failed: self.set_failed(kept),
             set_deferred: self.set_deferred(),
-            set_given_back: self.giving_back().items(),
-            set_given_up: self.giving_up(&cleared, "'lease expired on the last attempt'::text").items(),
+            set_given_back: self.giving_back(Update::at(self, Transition::Release)).items(),
+            set_given_up: self.giving_up(kept, "'lease expired on the last attempt'::text").items(),
         })
     }
 
-    fn ensure_workable(self) -> Result<(), String> {
+    /// Whether no row can say that its job runs, whatever the profile says.
+    pub(in crate::queue) fn lacks_running_state(self) -> bool {
+        let Some(status) = self.column(Role::Status) else {
+            return self.rules().iter().all(|rule| rule.state != JobState::Running);
+        };
+        let is_closed =
+            !status.labels.is_empty() && status.labels.iter().all(|w| self.layout.state_of(w).is_some());
+        self.layout.words(JobState::Running).is_empty() && (is_closed || status.kind == Kind::Bool)
+    }
+
+    pub(in crate::queue) fn ensure_workable(self) -> Result<(), String> {
+        if self.lacks_running_state() {
+            return Err(NO_RUNNING_STATE.to_owned());
+        }
         if !self.layout.has(Role::Status) {
             return Err(
                 "its profile has no state column with words for ready, running, done and failed".to_owned()
             );
+        }
+        if self.layout.strict && self.layout.words(JobState::Running).is_empty() {
+            return Err(NO_RUNNING_WORD.to_owned());
+        }
+        if let Some(mistake) = self.write_mistakes().into_iter().next() {
+            return Err(mistake);
         }
         let mut wordless = Vec::new();
         for state in [JobState::Ready, JobState::Running, JobState::Done, JobState::Failed] {
@@ -149,7 +176,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// By a bare column where possible, so that the application's index fits.
-    fn claim_order(self, library: &Library) -> String {
+    fn due_order(self, library: &Library) -> String {
         let id = &library.job.id;
         match self.column(Role::RunAt).or(self.column(Role::CreatedAt)) {
             None => id.clone(),
@@ -161,12 +188,29 @@ impl<'a> LayoutSql<'a> {
         }
     }
 
+    fn own_order(self, library: &Library) -> Option<String> {
+        let mut keys = Vec::new();
+        for key in self.layout.sort_keys() {
+            let column = self.shape.column(key.column)?;
+            let direction = match (key.is_descending, column.not_null) {
+                (false, _) => "",
+                (true, true) => " desc",
+                (true, false) => " desc nulls last",
+            };
+            keys.push(column.sql() + direction);
+        }
+        (!keys.is_empty()).then(|| format!("{}, {}", keys.join(", "), self.due_order(library)))
+    }
+
     fn end_of_claim(self, library: &Library) -> Option<LeaseEnd> {
         let until = self.column(Role::LockedUntil)?;
-        let running = self.rules().into_iter().filter(|rule| rule.state == JobState::Running);
+        let mut is_leased = format!("{} and {}", self.is_in(JobState::Running), until.marks(true));
+        for mark in self.cancel_marks() {
+            is_leased += &format!(" and {}", mark.marks(false));
+        }
         Some(LeaseEnd {
             time: library.to_timestamptz(&library.lease.until),
-            is_leased: format!("{} and {}", any(running.map(|rule| rule.condition)), until.marks(true)),
+            is_leased,
             is_over: format!("{} < {}", until.sql(), self.now_in(until)?),
         })
     }
@@ -178,7 +222,8 @@ impl<'a> LayoutSql<'a> {
         for role in [Role::LeaseToken, Role::LockedBy, Role::Attempts, Role::LockedAt, Role::StartedAt] {
             let Some(column) = self.column(role) else { continue };
             // A column that's also the heartbeat changes while the job runs.
-            if self.layout.roles().any(|(other, name)| other != role && name == column.name) {
+            let is_shared = self.layout.roles().any(|(other, name)| other != role && name == column.name);
+            if is_shared || self.layout.written(Transition::Claim, &column.name).is_some() {
                 continue;
             }
             if column.kind.is_time() {
@@ -195,6 +240,7 @@ impl<'a> LayoutSql<'a> {
     fn is_own(self) -> Option<String> {
         for (role, text) in [(Role::LeaseToken, "$2"), (Role::LockedBy, "$1")] {
             if let Some(column) = self.column(role)
+                && self.layout.written(Transition::Claim, &column.name).is_none()
                 && column.max_length().is_none_or(|length| length >= SHORTEST_NAME)
                 && let Some(name) = name_in(column, text)
             {
@@ -204,7 +250,12 @@ impl<'a> LayoutSql<'a> {
         None
     }
 
-    fn counts_claims(self) -> bool {
+    /// For a job that has no limit of its own.
+    pub(in crate::queue) fn attempt_limit(self) -> u32 {
+        self.layout.attempt_limit.unwrap_or(FAILURES)
+    }
+
+    pub(in crate::queue) fn counts_claims(self) -> bool {
         self.layout.attempts_count != Some(AttemptsCount::Failures)
     }
 
@@ -213,11 +264,16 @@ impl<'a> LayoutSql<'a> {
         let Some(made) = self.number(Role::Attempts) else { return "true".to_owned() };
         let most = self.number(Role::MaxAttempts).map_or_else(|| "null".to_owned(), Column::sql);
         let uncounted = u8::from(!self.counts_claims());
-        format!("coalesce({}, 0)::numeric + {uncounted} >= coalesce({most}, {FAILURES})", made.sql())
+        format!(
+            "coalesce({}, 0)::numeric + {uncounted} >= coalesce({most}, {})",
+            made.sql(),
+            self.attempt_limit()
+        )
     }
 
-    fn set_claimed(self) -> Vec<String> {
-        let mut update = self.renewal();
+    pub(in crate::queue) fn claiming(self) -> Update<'a> {
+        let mut update = Update::at(self, Transition::Claim);
+        update.renew();
         update.enter(JobState::Running);
         update.mark(Role::LockedAt);
         update.mark(Role::StartedAt);
@@ -232,26 +288,30 @@ impl<'a> LayoutSql<'a> {
             update.add(Role::Attempts, "1");
         }
         update.add(Role::Expiries, "d.expired::int");
-        update.items()
+        update
     }
 
-    fn set_done(self, cleared: &[Role]) -> Vec<String> {
-        let mut update = Update::of(self);
+    pub(in crate::queue) fn finishing(self, kept: &[Role]) -> Update<'a> {
+        let mut update = Update::at(self, Transition::Done);
         update.enter(JobState::Done);
         update.mark(Role::DoneAt);
         update.mark(Role::FinishedAt);
-        update.clear(cleared);
-        update.items()
+        update.clear_lease_but(kept);
+        update
     }
 
-    fn set_failed(self, cleared: &[Role]) -> Vec<String> {
-        let mut retry = Update::of(self);
+    pub(in crate::queue) fn backing_off(self) -> Update<'a> {
+        let mut retry = Update::at(self, Transition::Release);
         retry.enter(JobState::Ready);
         retry.put_off();
         retry.clear(&LEASE);
         retry.write_error("f.error");
+        retry
+    }
+
+    fn set_failed(self, kept: &[Role]) -> Vec<String> {
         let mut update =
-            Update::either(&self.is_last_attempt(), &self.giving_up(cleared, "f.error"), &retry);
+            Update::either(&self.is_last_attempt(), &self.giving_up(kept, "f.error"), &self.backing_off());
         if !self.counts_claims() {
             update.add(Role::Attempts, "1");
         }
@@ -259,10 +319,11 @@ impl<'a> LayoutSql<'a> {
     }
 
     fn set_deferred(self) -> Vec<String> {
-        let mut later = self.giving_back();
+        let mut later = Update::at(self, Transition::Release);
         later.put_off();
         // Without a delay, the job keeps its place in the due order.
-        let mut update = Update::either("f.delay > 0", &later, &self.giving_back());
+        let at_once = self.giving_back(Update::at(self, Transition::Release));
+        let mut update = Update::either("f.delay > 0", &self.giving_back(later), &at_once);
         update.write_error("f.error");
         update.items()
     }
@@ -273,14 +334,12 @@ impl<'a> LayoutSql<'a> {
 
     fn renewal(self) -> Update<'a> {
         let mut update = Update::of(self);
-        update.set_ahead(self.column(Role::LockedUntil), "$3");
-        update.mark(Role::HeartbeatAt);
+        update.renew();
         update
     }
 
     /// The attempt doesn't count. If it was the last, the application's workers might never take the job.
-    fn giving_back(self) -> Update<'a> {
-        let mut update = Update::of(self);
+    fn giving_back(self, mut update: Update<'a>) -> Update<'a> {
         update.enter(JobState::Ready);
         update.clear(&LEASE);
         update.clear(&[Role::StartedAt]);
@@ -290,18 +349,31 @@ impl<'a> LayoutSql<'a> {
         update
     }
 
-    fn giving_up(self, cleared: &[Role], error: &str) -> Update<'a> {
-        let mut update = Update::of(self);
+    pub(in crate::queue) fn giving_up(self, kept: &[Role], error: &str) -> Update<'a> {
+        let mut update = Update::at(self, Transition::Failed);
         update.enter(JobState::Failed);
         update.mark(Role::FailedAt);
         update.mark(Role::FinishedAt);
-        update.clear(cleared);
+        update.clear_lease_but(kept);
         update.write_error(error);
         update
     }
 }
 
-impl<'a> Update<'a> {
+impl Update<'_> {
+    fn renew(&mut self) {
+        for column in self.table.columns(Role::LockedUntil).chain(self.table.further_lease_ends()) {
+            self.set_ahead(Some(column), "$3");
+        }
+        self.mark(Role::HeartbeatAt);
+    }
+
+    fn clear_lease_but(&mut self, kept: &[Role]) {
+        for role in LEASE.into_iter().filter(|role| !kept.contains(role)) {
+            self.clear(&[role]);
+        }
+    }
+
     fn enter(&mut self, state: JobState) {
         if let (Some(status), Some(word)) =
             (self.table.column(Role::Status), self.table.layout.words(state).first())
@@ -320,17 +392,6 @@ impl<'a> Update<'a> {
 
     fn put_off(&mut self) {
         self.set_ahead(self.table.delay_column(), "f.delay");
-    }
-
-    fn set_ahead(&mut self, column: Option<&'a Column>, seconds: &str) {
-        if let Some(column) = column
-            && let Some(now) = self.table.now_in(column)
-        {
-            self.set(
-                column,
-                now.replacen("now()", &format!("(now() + make_interval(secs => {seconds}))"), 1),
-            );
-        }
     }
 
     /// A list of errors stays a list. A column for an error code isn't written.

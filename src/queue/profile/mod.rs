@@ -25,7 +25,9 @@ mod partner;
 mod sections;
 mod shape;
 mod template;
+mod update;
 mod vocabulary;
+mod writes;
 
 use std::time::Duration;
 
@@ -44,7 +46,7 @@ pub use expr::MAX_EXPIRIES;
 pub use layout::AttemptsCount;
 #[doc(hidden)]
 pub use layout::Layout;
-pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS};
+pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS, toml_text};
 pub(in crate::queue) use layout_actions::MAX_ATTEMPTS;
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 pub(in crate::queue) use layout_work::WorkSql;
@@ -57,10 +59,12 @@ pub(in crate::queue) use partner::{FoundPartner, Partner};
 pub(in crate::queue) use sections::{BlockedSql, HistorySql, LookupSql};
 pub(super) use shape::{COLUMNS, Code, Column, Kind, Shape, literals};
 pub(in crate::queue) use template::JOB_ID;
+pub(in crate::queue) use update::Update;
 pub(super) use vocabulary::{
     HAVE_USUAL_WORDS, is_set_by_people, means_dead, means_later, means_retry, rank, spell_like, squash,
     usual_state,
 };
+pub(in crate::queue) use writes::{Transition, Written};
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -157,6 +161,9 @@ impl Profile {
     /// Whether a worker has a word for each state that it writes. The table may still lack something.
     pub(crate) fn has_words_for_work(&self) -> bool {
         let Some(layout) = &self.layout else { return self.is_plain() };
+        if layout.strict && layout.words(JobState::Running).is_empty() {
+            return false;
+        }
         HAVE_USUAL_WORDS
             .iter()
             .all(|state| !layout.words(*state).is_empty() || layout.usual_words.contains(state))
@@ -225,6 +232,11 @@ impl Profile {
         self.library.as_ref().is_none_or(|library| library.is_of_application())
     }
 
+    /// Whether the user's application made the table, so that it may have rules that pgwake doesn't know.
+    pub(crate) fn is_hand_written(&self) -> bool {
+        self.is_of_application() && self.schema != "pgwake"
+    }
+
     /// Columns on which an operator needs UPDATE, because actions on jobs change them. They aren't known for another library's
     /// table.
     pub fn changed_columns(&self) -> Vec<String> {
@@ -241,6 +253,15 @@ impl Profile {
             "idempotency_key",
             "started_at",
         ]);
+        for layout in self.layout.iter() {
+            for (name, _) in
+                layout.writes_of(Transition::Release).chain(layout.writes_of(Transition::Retry))
+            {
+                if !columns.contains(name) {
+                    columns.push(name.clone());
+                }
+            }
+        }
         columns.retain(|column| !self.records_creation(column));
         columns
     }
@@ -248,6 +269,11 @@ impl Profile {
     /// The layout of a plain profile. `columns` and `states` count, because a program may have changed them.
     pub(in crate::queue) fn plain_layout(&self) -> Layout {
         let mut layout = Layout { attempts_count: Some(self.attempts_count), ..Layout::default() };
+        if let Some(stated) = &self.layout {
+            layout.writes.clone_from(&stated.writes);
+            layout.attempt_limit = stated.attempt_limit;
+            layout.strict = stated.strict;
+        }
         for (key, name) in toml::Table::try_from(&self.columns).unwrap_or_default() {
             if let (Some(role), Some(name)) = (Role::from_word(&key), name.as_str()) {
                 layout.add(role, name);

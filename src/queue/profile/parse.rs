@@ -8,7 +8,8 @@ use toml::de::{DeTable, DeValue, Deserializer};
 
 use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
-    AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, builtin,
+    AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, Transition,
+    Written, builtin,
 };
 use crate::model::{Fencing, JobState};
 use crate::text::{channel_problem, clean, did_you_mean};
@@ -199,7 +200,21 @@ impl Layout {
         if let Some(state) = self.usual_words.iter().find(|state| !HAVE_USUAL_WORDS.contains(state)) {
             return Some(format!("usual_words: takes running, done and failed, not {}", state.word()));
         }
-        let may_be_many = |role: &Role| matches!(role, Role::Id | Role::RunAt);
+        if self.attempt_limit.is_some_and(|limit| limit == 0 || !self.has(Role::Attempts)) {
+            return Some("attempt_limit: must be 1 or more, and needs columns.attempts".to_owned());
+        }
+        for at in Transition::ALL {
+            for (name, how) in self.writes_of(at) {
+                if *how == Written::LeaseEnd && at != Transition::Claim {
+                    return Some(format!(
+                        "writes.{}: {} can be lease_end only in a claim",
+                        at.key(),
+                        clean(name)
+                    ));
+                }
+            }
+        }
+        let may_be_many = |role: &Role| matches!(role, Role::Id | Role::RunAt | Role::CancelledAt);
         if let Some(role) = Role::ALL.iter().find(|role| !may_be_many(role) && self.all(**role).len() > 1) {
             return Some(format!("columns.{}: must be one column, not a list", role.key()));
         }

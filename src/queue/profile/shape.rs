@@ -55,6 +55,14 @@ pub(crate) struct Shape {
     /// The conditions of partial indexes.
     pub predicates: Vec<String>,
     pub code: Vec<Code>,
+    /// The CHECK constraints that call no function, so that it's safe to evaluate them.
+    pub rules: Vec<Check>,
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+pub(crate) struct Check {
+    pub name: String,
+    pub condition: String,
 }
 
 /// A function or rule that may run when a row is added.
@@ -87,6 +95,18 @@ pub(crate) struct Column {
     pub common: Vec<String>,
     /// For columns that are named like a state, if this role may read the other table.
     pub refers_to: Option<ForeignKey>,
+    pub traits: Traits,
+}
+
+/// What matters only for writing a column.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+pub(crate) struct Traits {
+    /// A type for casts that isn't a domain, whose checks may call functions.
+    pub plain_type: String,
+    pub is_foreign_key: bool,
+    pub is_generated: bool,
+    pub leads_index: bool,
+    pub is_indexed_descending: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -191,8 +211,10 @@ impl Shape {
             }
             (column.default, column.comment, column.common) = (more.default, more.comment, more.common);
             column.refers_to = more.refers_to;
+            column.traits = more.traits;
         }
         (self.predicates, self.code) = (details.predicates, details.code);
+        self.rules = details.rules;
     }
 
     pub(crate) fn relation(&self) -> String {

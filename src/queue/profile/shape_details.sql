@@ -22,6 +22,17 @@ select jsonb_build_object(
                       and k.contype = 'f' and k.conrelid = c.oid and k.conkey = array[a.attnum]
                       and has_schema_privilege(rn.oid, 'usage') and has_table_privilege(r.oid, 'select')
                     limit 1),
+      'traits', jsonb_build_object(
+        'plain_type', (select case b.typtype when 'd' then 'text' else format_type(b.oid, -1) end
+                       from pg_type t join pg_type b on b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
+                       where t.oid = a.atttypid),
+        'is_foreign_key', exists (select from pg_constraint k
+                                  where k.contype = 'f' and k.conrelid = c.oid and a.attnum = any (k.conkey)),
+        'is_generated', a.attgenerated <> '',
+        'leads_index', exists (select from pg_index i where i.indrelid = c.oid and i.indkey[0] = a.attnum),
+        'is_indexed_descending', exists (
+          select from pg_index i
+          where i.indrelid = c.oid and i.indoption[array_position(i.indkey::int2[], a.attnum)] & 1 = 1)),
       'common', array(select left(v, 64) from pg_stats s, unnest(s.most_common_vals::text::text[]) v
                       where a.attname ~* 'stat|stage|phase' and s.n_distinct between 1 and 30
                         and s.schemaname = n.nspname and s.tablename = c.relname and s.attname = a.attname
@@ -30,6 +41,14 @@ select jsonb_build_object(
     order by a.attnum limit 200),
   'predicates', array(select left(pg_get_expr(i.indpred, c.oid), 1000) from pg_index i
                       where i.indrelid = c.oid and i.indpred is not null limit 20),
+  'rules', array(select jsonb_build_object('name', k.conname, 'condition', pg_get_expr(k.conbin, c.oid))
+                 from pg_constraint k
+                 where k.contype = 'c' and k.conrelid = c.oid and 0 < all (k.conkey) and length(k.conbin::text) < 100000
+                   and k.conbin::text !~ 'FUNCEXPR|COERCETODOMAIN|COERCEVIAIO'
+                   and not exists (select from pg_depend d
+                                   where d.classid = 'pg_constraint'::regclass and d.objid = k.oid
+                                     and d.refclassid in ('pg_proc'::regclass, 'pg_operator'::regclass))
+                 order by k.conname limit 20),
   -- Code that may run when a row is added: triggers, rules, and functions that insert and notify.
   'code', array(
     (select jsonb_build_object('text', left(p.prosrc, 20000), 'call', pg_get_triggerdef(g.oid))

@@ -86,7 +86,8 @@ pub(in crate::queue) fn means_dead(word: &str) -> bool {
 pub(super) fn is_flag_name(name: &str) -> bool {
     let name = squash(name);
     let name = name.trim_start_matches("is").trim_start_matches("has").trim_end_matches("flag");
-    name == "deleted" || usual_state(name).is_some_and(|state| state != JobState::Ready)
+    ["deleted", "cancelrequested"].contains(&name)
+        || usual_state(name).is_some_and(|state| state != JobState::Ready)
 }
 
 pub(in crate::queue) fn is_set_by_people(word: &str) -> bool {

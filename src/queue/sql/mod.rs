@@ -32,6 +32,15 @@ pub(super) struct Types {
     pub is_sql_ascii: bool,
     pub audit: bool,
     pub audit_actions: bool,
+    pub sent_rows: SentRows,
+}
+
+/// Which versions of a job's whole row come with its claim.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct SentRows {
+    pub claimed: bool,
+    /// Only the beginning of each value.
+    pub before: bool,
 }
 
 /// Describes a plain table in SQL.

@@ -112,7 +112,7 @@ statements! {
     internal {
         claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
         earliest_waiting earliest_waiting_types claimable mark_scratch tally first_of_type job_lockers ahead
-        match_given_up job_log later_types
+        match_given_up job_log later_types whole_row row_excerpt
     }
 }
 

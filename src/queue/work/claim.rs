@@ -1,13 +1,15 @@
 //! Claims due jobs: one short statement gives up to N of them a lease.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
+use super::whole_rows::{ClaimedRow, RowExcerpt};
 use crate::model::{ErrorDetails, ScanReason};
 use crate::postgres::{Arg, Error, Fields, Param, Session, random_u64};
+use crate::queue::sql::SentRows;
 use crate::queue::{Mark, Queue};
 
 /// A claimed job, as the handler gets it.
@@ -66,6 +68,10 @@ pub struct Claim {
     pub suspects: Vec<String>,
     /// Execution time on the server, excluding network and commit.
     pub took: Duration,
+    /// By id, if the queue sends rows.
+    pub rows: BTreeMap<String, ClaimedRow>,
+    /// Whether the jobs are in the profile's order instead.
+    pub has_own_order: bool,
 }
 
 impl Claim {
@@ -74,6 +80,8 @@ impl Claim {
         self.jobs.extend(other.jobs);
         self.due.extend(other.due);
         self.refused.extend(other.refused);
+        self.rows.extend(other.rows);
+        self.has_own_order |= other.has_own_order;
         self.gave_up += other.gave_up;
         self.took += other.took;
         self.last_due = self.last_due.max(other.last_due);
@@ -81,6 +89,9 @@ impl Claim {
     }
 
     fn sort(&mut self) {
+        if self.has_own_order {
+            return;
+        }
         let mut all: Vec<(Mark, Job)> = self.due.drain(..).zip(self.jobs.drain(..)).collect();
         all.sort_by(|(due, job), (other_due, other)| {
             due.0.total_cmp(&other_due.0).then_with(|| compare_ids(&job.id, &other.id))
@@ -274,7 +285,9 @@ impl Queue {
         args: &[Arg<'_>],
     ) -> Result<Claim, Error> {
         let lines = session.query_prepared(sql, args).await?;
-        let mut claim = Claim::default();
+        let has_own_order = self.work_sql().is_some_and(|work| work.own_order.is_some());
+        let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.attempt_limit);
+        let mut claim = Claim { has_own_order, ..Claim::default() };
         if let Some(suspects) = lines.first().and_then(|line| line.cell(15)) {
             claim.suspects = serde_json::from_str(suspects).unwrap_or_default();
         }
@@ -284,6 +297,13 @@ impl Queue {
             let (Some(id), Some(token)) = (line.cell(0), line.cell(1)) else { continue };
             let text = |i: usize| line.cell(i).map(str::to_owned);
             let attempts: Option<i64> = line.number(5);
+            let mut is_payload_missing = line.is_true(14);
+            if self.inner.types.sent_rows != SentRows::default() {
+                let row = ClaimedRow { json: text(16), before: line.cell(17).and_then(RowExcerpt::parse) };
+                // A large row is fetched together with the payload.
+                is_payload_missing |= self.sends_rows() && row.json.is_none();
+                claim.rows.insert(id.to_owned(), row);
+            }
             let job = Job {
                 queue: self.name().to_owned(),
                 id: id.to_owned(),
@@ -291,14 +311,14 @@ impl Queue {
                 token: token.to_owned(),
                 job_type: text(2).unwrap_or_default(),
                 payload: text(3).unwrap_or_default(),
-                is_payload_missing: line.is_true(14),
+                is_payload_missing,
                 key: text(4),
                 // If the table counts failures rather than claims, add 1 for this attempt.
                 attempt: match self.work_profile().attempts_count {
                     crate::queue::profile::AttemptsCount::Claims => attempts,
                     crate::queue::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),
                 },
-                max_attempts: line.number(6),
+                max_attempts: line.number(6).or(attempt_limit.map(i64::from)),
                 // `None` for infinity and dates outside chrono's range
                 expires: line
                     .number(7)
@@ -321,18 +341,32 @@ impl Queue {
     ///
     /// Fails if the server can't send the payload, or if no data arrives for 30 seconds.
     pub async fn payload(&self, session: &Session, id: &str, token: &str) -> Result<Option<String>, Error> {
-        let mut payload: Option<Vec<u8>> = None;
+        if self.inner.sql.payload.is_empty() {
+            return Ok(Some(String::new()));
+        }
+        let payload = Self::fetch_chunks(session, &self.inner.sql.payload, id, token).await?;
+        let text = payload.map(String::from_utf8).transpose();
+        text.map_err(|_| Error::Value("the payload isn't valid UTF-8".to_owned()))
+    }
+
+    /// Null is empty. `None` if the caller has lost the lease.
+    pub(super) async fn fetch_chunks(
+        session: &Session,
+        sql: &str,
+        id: &str,
+        token: &str,
+    ) -> Result<Option<Vec<u8>>, Error> {
+        let mut bytes: Option<Vec<u8>> = None;
         let params: [Param<'_>; 2] = [(&id, Type::TEXT), (&token, Type::TEXT)];
         session
-            .each_row(&self.inner.sql.payload, &params, STANDSTILL, |row| {
-                let size = usize::try_from(row.field::<i32>(0)?).unwrap_or(0);
-                let all = payload.get_or_insert_with(|| Vec::with_capacity(size));
-                all.extend_from_slice(row.field(1)?);
+            .each_row(sql, &params, STANDSTILL, |row| {
+                let size = usize::try_from(row.field::<Option<i32>>(0)?.unwrap_or(0)).unwrap_or(0);
+                let all = bytes.get_or_insert_with(|| Vec::with_capacity(size));
+                all.extend_from_slice(row.field::<Option<&[u8]>>(1)?.unwrap_or_default());
                 Ok(())
             })
             .await?;
-        let text = payload.map(String::from_utf8).transpose();
-        text.map_err(|_| Error::Value("the payload isn't valid UTF-8".to_owned()))
+        Ok(bytes)
     }
 
     /// Finds out when a claim with these options could next take a job. Locks no rows.

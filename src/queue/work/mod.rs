@@ -16,6 +16,7 @@ mod sql;
 mod steps;
 mod terms;
 mod unclaimable;
+mod whole_rows;
 
 pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue, compare_ids};
 pub use enqueue::NewJob;
@@ -29,3 +30,4 @@ pub(crate) use reconnects::{NumberedOutage, write_reconnects};
 pub use scratch::{Tally, mark_scratch};
 pub use steps::{ServerClock, ask_for_watchers, write_steps};
 pub(super) use unclaimable::Refused;
+pub(crate) use whole_rows::{ClaimedRow, RowExcerpt};

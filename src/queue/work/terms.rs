@@ -18,14 +18,14 @@ impl Queue {
     /// Why the profile doesn't let a worker serve the queue. `None` if it does.
     pub(crate) fn work_refusal(&self) -> Option<String> {
         let profile = self.profile();
+        if let Some(why) = self.inner.completed.work.refusal() {
+            return Some(why.to_owned());
+        }
         if profile.has_lease() || self.work_sql().is_some() {
             return None;
         }
         if profile.is_guessed() {
             return self.why_read_only();
-        }
-        if let Some(why) = self.inner.completed.work.refusal() {
-            return Some(why.to_owned());
         }
         Some(match profile.library_name() {
             None => "its profile has no lease columns".to_owned(),
@@ -54,8 +54,8 @@ impl Queue {
         let mut caveats = Vec::new();
         if work.lease_end.is_none() {
             caveats.push(
-                "The table has no lease end, so the worker claims only waiting jobs and never takes over a running one. \
-                 If pgwake is killed, its jobs stay running until somebody releases them. An orderly stop gives them back."
+                "The worker never takes over a running job. If pgwake is killed, its jobs stay running until somebody \
+                 releases them. An orderly stop gives them back."
                     .to_owned(),
             );
         }
@@ -70,7 +70,7 @@ impl Queue {
         }
         if !words.is_empty() {
             caveats.push(format!(
-                "Where the profile has no word for a state, the worker writes a usual one that rows have, or else {}.",
+                "Where the profile has no word for a state, the worker writes {}. Make sure that your application knows that.",
                 words.join(", ")
             ));
         }
@@ -79,9 +79,13 @@ impl Queue {
 
     pub(in crate::queue) fn work_facts(&self) -> Option<WorkFacts> {
         let profile = self.profile();
-        if profile.has_lease() || !profile.is_of_application() {
+        if !profile.is_of_application() || profile.has_lease() && !profile.is_hand_written() {
             return None;
         }
-        Some(WorkFacts { refusal: self.work_refusal(), caveats: self.work_caveats() })
+        Some(WorkFacts {
+            refusal: self.work_refusal(),
+            caveats: self.work_caveats(),
+            is_final: self.inner.completed.lacks_running_state,
+        })
     }
 }

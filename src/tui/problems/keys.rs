@@ -3,12 +3,14 @@
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::{Problem, Stage, Step};
 use crate::model::{JobAction, Screen};
-use crate::tui::hints::{can_start_worker, is_allowed, is_here, would_help};
+use crate::tui::hints::{is_allowed, is_here, would_help};
 use crate::tui::paint::Piece;
-use crate::tui::state::aim_of;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
+use crate::tui::state::{aim_of, can_work_here};
 use crate::tui::{Role, Ui};
+
+const RELEASE: Action = Action::Job(JobAction::Release);
 
 #[derive(Clone, Copy)]
 pub(super) struct Offer {
@@ -16,11 +18,13 @@ pub(super) struct Offer {
     word: &'static str,
     /// Whether the key works only after its row has been selected.
     pub needs_cursor: bool,
+    /// The row also has abandoned jobs, and the key that releases them.
+    with_release: bool,
 }
 
 impl Offer {
     pub(super) fn new(action: Action, word: &'static str) -> Self {
-        Self { action, word, needs_cursor: false }
+        Self { action, word, needs_cursor: false, with_release: false }
     }
 
     /// An action without a key appears as its command in the palette.
@@ -28,7 +32,12 @@ impl Offer {
         let key = ui.app.keys().binding(self.action).and_then(|binding| binding.keys.first());
         let key = key.map_or_else(|| format!(":{}", self.action.name()), ToString::to_string);
         let role = if self.needs_cursor { Role::Dim } else { Role::Key };
-        vec![ui.piece(key, role), ui.piece(format!(" {}", self.word), Role::Dim)]
+        let mut pieces = vec![ui.piece(key, role), ui.piece(format!(" {}", self.word), Role::Dim)];
+        if self.with_release {
+            pieces.push(ui.piece("  ", Role::Dim));
+            pieces.extend(Self::new(RELEASE, JobAction::Release.word()).pieces(ui));
+        }
+        pieces
     }
 }
 
@@ -51,10 +60,15 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
         Step::Release => JobAction::Release,
         Step::Retry => JobAction::Retry,
         Step::EndSession(_) | Step::StartWorker | Step::Wake => {
+            let with_release = row.summary.step == Step::StartWorker
+                && is_selected
+                && row.summary.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned)
+                && works_here(ui, RELEASE);
             return match remedy(ui, row.summary.step, is_selected) {
+                Some(offer) => Some(Offer { with_release, ..offer }),
+                None if with_release => Some(Offer::new(RELEASE, JobAction::Release.word())),
                 None if row.summary.stuck.is_some() => Some(look),
                 None => toward_culprit(ui, row),
-                offer => offer,
             };
         }
     };
@@ -69,8 +83,8 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
 fn remedy(ui: Ui<'_>, step: Step, is_selected: bool) -> Option<Offer> {
     let action = match step {
         Step::EndSession(_) if is_selected => Action::Terminate,
-        // The same key stops a worker that runs.
-        Step::StartWorker if can_start_worker(ui) => Action::Worker,
+        // The same key stops a worker that runs. Without a command, it says how to give one.
+        Step::StartWorker if !ui.app.live().worker.is_on() && can_work_here(ui.app) => Action::Worker,
         Step::Wake => Action::Wake,
         _ => return None,
     };

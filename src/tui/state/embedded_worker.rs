@@ -1,9 +1,10 @@
 //! The key that starts and stops the dashboard's own worker, and the queues that the worker serves.
 
 use super::dialogs::dialog::Dialog;
+use super::dialogs::drain_view::{DrainStage, DrainView};
 use super::{App, WorkerSetup, notice, refuse};
 use crate::config::keys::Action;
-use crate::model::{Embedded, FoundHandler, Intent, Now, QueueFacts};
+use crate::model::{DrainEvent, Embedded, FoundHandler, Intent, Now, QueueFacts, WorkReview};
 use crate::text::clean;
 
 const HOW_TO_CHOOSE: &str = "queues in [worker] of the configuration file, or --work-on";
@@ -11,18 +12,37 @@ const HOW_TO_CHOOSE: &str = "queues in [worker] of the configuration file, or --
 const NO_HANDLER: &str = "No worker configured";
 
 /// Takes the handler that the configuration file names by now, and goes on with the key that asked for it.
-pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) {
+pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) -> Option<Intent> {
     app.setup.worker = WorkerSetup::Available { handler: found.name };
     app.setup.runs = found.runs;
     if app.setup.worker_queues.is_empty() {
         app.setup.worker_queues = found.queues;
     }
-    if app
-        .dialog
-        .take_if(|dialog| matches!(dialog, Dialog::Text { title, .. } if title == NO_HANDLER))
-        .is_some()
+    app.dialog.take_if(|dialog| matches!(dialog, Dialog::Text { title, .. } if title == NO_HANDLER))?;
+    toggle_worker(app, now)
+}
+
+pub(super) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
+    match (event, &mut app.dialog) {
+        (DrainEvent::Reviewed { queues, reviews }, Some(Dialog::Drain(view)))
+            if view.stage == DrainStage::Reading && view.queues == queues =>
+        {
+            view.enter(reviews.map_or_else(DrainStage::Refused, DrainStage::Reviewed));
+        }
+        (DrainEvent::Reviewed { .. }, _) => {}
+        (DrainEvent::Tried(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
+            view.enter(DrainStage::Tried(job))
+        }
+        (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
+    }
+}
+
+/// Ends the wait of the dialog, because its worker didn't start.
+pub(super) fn on_no_start(app: &mut App, why: &str) {
+    if let Some(Dialog::Drain(view)) = &mut app.dialog
+        && matches!(view.stage, DrainStage::Reading | DrainStage::Trying)
     {
-        toggle_worker(app, now);
+        view.enter(DrainStage::Refused(why.to_owned()));
     }
 }
 
@@ -40,7 +60,9 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
         notice(app, "the worker is stopping and giving back its jobs", now);
         return None;
     }
-    if app.setup.worker_queues.is_empty() && app.facts().is_some_and(|facts| facts.is_guessed) {
+    if app.setup.worker_queues.is_empty()
+        && app.facts().is_some_and(|facts| facts.is_guessed && !is_final(facts))
+    {
         let key = app.keys().key_text(Action::Table);
         let why = format!(
             "pgwake has only guessed how to read this table. Press {key} to check that, and save it."
@@ -66,10 +88,10 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
                 refuse(app, "start a worker", &why, now);
                 return None;
             }
-            app.dialog = Some(match queues_to_serve(app) {
-                Ok(queues) => question(app, &handler, queues),
-                Err(lines) => explanation("Can't start a worker here", lines),
-            });
+            match queues_to_serve(app) {
+                Ok(queues) => return ask(app, &handler, queues),
+                Err(lines) => app.dialog = Some(explanation("Can't start a worker here", lines)),
+            }
         }
     }
     None
@@ -111,6 +133,9 @@ fn queues_to_serve(app: &App) -> Result<Vec<String>, Vec<String>> {
 fn why_refused(app: &App, facts: &QueueFacts) -> String {
     let name = &facts.name;
     if let Some(why) = facts.work.as_ref().and_then(|work| work.refusal.as_ref()) {
+        if is_final(facts) {
+            return format!("A worker can't run the jobs of {name}: {why}.");
+        }
         let key = app.keys().key_text(Action::Table);
         return format!(
             "A worker can't run the jobs of {name}: {why}. Press {key} to see how the table is read."
@@ -122,6 +147,27 @@ fn why_refused(app: &App, facts: &QueueFacts) -> String {
     )
 }
 
+fn is_final(facts: &QueueFacts) -> bool {
+    facts.work.as_ref().is_some_and(|work| work.is_final)
+}
+
+fn ask(app: &mut App, handler: &str, queues: Vec<String>) -> Option<Intent> {
+    let mut tables = Vec::new();
+    for facts in app.world.server.iter().flat_map(|server| &server.queues) {
+        if facts.work.is_some() && queues.contains(&facts.name) {
+            tables.push(facts.name.clone());
+        }
+    }
+    if tables.is_empty() {
+        app.dialog = Some(question(app, handler, queues));
+        return None;
+    }
+    let view = DrainView { queues: queues.clone(), tables, stage: DrainStage::Reading, top: 0 };
+    app.dialog = Some(Dialog::Drain(Box::new(view)));
+    Some(Intent::ReviewWork { queues })
+}
+
+/// For pgwake's own tables.
 fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
     let mut lines = vec![format!("It claims and runs jobs of: {}.", queues.join(", "))];
     if !app.setup.worker_queues.is_empty() {
@@ -133,12 +179,7 @@ fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
         lines.push(format!("For each job it runs: {command}"));
         lines.push("This is real work: exit status 0 marks the job as done.".to_owned());
     }
-    let known = app.world.server.iter().flat_map(|server| &server.queues);
-    for facts in known.filter(|facts| queues.contains(&facts.name)) {
-        for caveat in facts.work.iter().flat_map(|work| &work.caveats) {
-            lines.push(if queues.len() > 1 { format!("{}: {caveat}", facts.name) } else { caveat.clone() });
-        }
-    }
+    lines.push(WorkReview::OF_OWN_QUEUE.to_owned());
     lines.push(format!("Handler: {handler}. Press w again to stop it."));
     let intent = Some(Intent::StartWorker { queues });
     Dialog::Text { title: "Start a worker in this program".to_owned(), lines, intent }

@@ -29,6 +29,7 @@ mod world;
 
 pub(super) use culprit::aim_of;
 pub(super) use details::PANE_FROM;
+pub(super) use dialogs::drain_view::{DrainStage, DrainView};
 pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;

@@ -6,7 +6,7 @@ use super::dialogs::dialog::Dialog;
 use super::dialogs::outcome::{Item, Outcome};
 use super::dialogs::start_operation;
 use super::dialogs::tables::{explain_table, on_table_event};
-use super::embedded_worker::{on_handler, toggle_worker};
+use super::embedded_worker::{on_handler, on_no_start, toggle_worker};
 use super::incoming::{on_sample, on_silence, on_wake, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
@@ -135,7 +135,12 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
                 queue.steps.add(moments);
             }
         }
-        Event::Worker(event) => on_worker(world, event),
+        Event::Worker(event) => {
+            if let crate::model::WorkerEvent::Stopped { trouble: Some(why), .. } = &event {
+                on_no_start(app, why);
+            }
+            on_worker(&mut app.world, event);
+        }
         Event::Action(event) => {
             on_operation_event(app, &event, now);
             // refresh the list of jobs at once
@@ -147,7 +152,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         }
         Event::Guide(guide) => on_guide(app, guide, now),
         Event::Table(event) => on_table_event(app, event, now),
-        Event::Handler(handler) => on_handler(app, handler, now),
+        Event::Handler(handler) => ask = on_handler(app, handler, now),
         Event::LastHour(hour) => on_last_hour(app, *hour, now),
         Event::Audited(entries) => on_audited(app, &entries, now),
         Event::Note(_) | Event::Plan(_) => {}
@@ -186,6 +191,7 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
     match event {
         ActionEvent::Refused { what, why } => {
             app.board.opening = None;
+            on_no_start(app, why);
             // the worker couldn't start
             if app.world.worker == Embedded::Starting {
                 app.world.worker = Embedded::Off { trouble: Some(why.clone()) };
@@ -348,7 +354,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
     {
         app.world.log.under_way = Some(format!("{queue}: {} {}", action.word(), preview.target));
     }
-    if let Intent::StartWorker { queues } = &intent {
+    if let Intent::StartWorker { queues } | Intent::TryOneJob { queues } = &intent {
         app.world.worker_queues.clone_from(queues);
         app.world.worker = Embedded::Starting;
     }

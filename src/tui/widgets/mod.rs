@@ -5,6 +5,7 @@ pub(super) mod chart;
 pub(super) mod command_palette;
 pub(super) mod details;
 pub(super) mod dialog;
+mod drain;
 pub(super) mod flow;
 pub(super) mod grid;
 pub(super) mod guide;

@@ -40,7 +40,9 @@ pub(super) fn rows(ui: Ui<'_>, view: &TableView, cells: usize, room: usize) -> R
             entries.extend(offers.map(|(offer, at)| offer_rows(ui, offer, at == view.at, cells)));
         }
     }
-    if view.can_save() {
+    if view.can_save() && ui.app.facts().is_some_and(|facts| !facts.is_guessed) {
+        push_wrapped(ui, &mut below, "The saved profile lacks some of these lines.", Role::Warn, cells);
+    } else if view.can_save() {
         let text = "This is a guess, for watching only. Check it. A saved profile allows release and retry, \
                     and other commands see it, too.";
         push_wrapped(ui, &mut below, text, Role::Warn, cells);

@@ -234,6 +234,9 @@ impl Draft {
         if let Some(word) = self.unclear_words().find(|word| self.likely_state(word) == Some(state)) {
             return Some(word.clone());
         }
+        if state == JobState::Running {
+            return None;
+        }
         let usual = spell_like(state.word(), self.layout().words(JobState::Ready).first()?);
         self.column(Role::Status)?.takes_any_word().then_some(usual)
     }

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::names::{fits, is_aside};
-use super::sample::{Group, Sample, latest_of};
+use super::names::{fits, is_aside, may_hold_times};
+use super::sample::{Group, Sample, ServerTime, latest_of};
 use crate::model::JobState;
-use crate::queue::profile::{Column, Kind, Layout, Role, Shape, UNITS};
+use crate::queue::profile::{Clock, Clocks, Column, Kind, Layout, Role, Shape, UNITS};
 
 /// The clocks of the server and the application may be this many seconds apart.
 const SKEW: f64 = 120.0;
@@ -236,4 +236,59 @@ fn has_now_default(column: &Column) -> bool {
         .default
         .as_deref()
         .is_some_and(|sql| fits(sql, "now timestamp+!without") && !is_utc_default(column))
+}
+
+/// The clock of each time column, by what the layout says. On a server in UTC, a time without a zone needs no word.
+pub(in crate::queue) fn clocks_of(layout: &Layout, shape: &Shape, time: &ServerTime) -> Clocks {
+    let names = layout.roles().filter(|(role, _)| role.is_time()).map(|(_, name)| name);
+    clocks_among(names, layout, shape, time)
+}
+
+/// The clocks of all columns that may hold times. One whose zone or unit isn't stated is written like another of its type,
+/// unless it decides which jobs run.
+pub(in crate::queue) fn clocks_to_write(layout: &Layout, shape: &Shape, time: &ServerTime) -> Clocks {
+    let known = clocks_of(layout, shape, time);
+    let mut clocks = known.clone();
+    let type_of = |name: &str| shape.column(name).map(|column| &column.base_type);
+    for column in shape.columns.iter().filter(|column| !known.contains_key(&column.name)) {
+        if layout.times.contains_key(&column.name) {
+            clocks.extend(clocks_among([column.name.as_str()].into_iter(), layout, shape, time));
+        } else if may_hold_times(column) {
+            clocks.insert(column.name.clone(), Clock::Unknown);
+        }
+    }
+    for (name, clock) in &mut clocks {
+        if *clock != Clock::Unknown || layout.is(name, &[Role::RunAt, Role::LockedUntil]) {
+            continue;
+        }
+        let like =
+            known.iter().find(|(other, its)| **its != Clock::Unknown && type_of(other) == type_of(name));
+        if let Some((_, like)) = like {
+            *clock = like.clone();
+        }
+    }
+    clocks
+}
+
+fn clocks_among<'a>(
+    names: impl Iterator<Item = &'a str>,
+    layout: &Layout,
+    shape: &Shape,
+    time: &ServerTime,
+) -> Clocks {
+    let clock = |name: &str| {
+        let (kind, said) = (shape.column(name)?.kind, layout.times.get(name));
+        let said = said.or(layout.zone.as_ref().filter(|_| kind == Kind::Timestamp));
+        let clock = match (kind, said.map(|text| Clock::parse(text, &time.zone))) {
+            (Kind::Timestamptz | Kind::Date, _) => Clock::Native,
+            (Kind::Timestamp, None) if time.offset == 0.0 => Clock::Native,
+            (Kind::Timestamp, Some(clock @ (Clock::Native | Clock::Zone(_)))) => clock,
+            (Kind::Integer | Kind::Number, Some(clock @ Clock::Epoch(_))) => clock,
+            (Kind::Bool, _) => return None,
+            (_, None) if shape.column(name)?.is_number_flag() => return None,
+            _ => Clock::Unknown,
+        };
+        Some((name.to_owned(), clock))
+    };
+    names.filter_map(clock).collect()
 }

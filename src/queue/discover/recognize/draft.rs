@@ -1,14 +1,18 @@
 //! A table and how pgwake reads it. A person can correct that, and save it as a profile.
 
+use std::collections::BTreeMap;
+
 use super::channel::Statements;
+use super::clocks::clocks_of;
 use super::fencing::choose_fencing;
 use super::guess::{self, Reading};
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
 use super::{clocks, names};
-use crate::model::JobState;
+use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};
+use crate::queue::discover::writes::fit;
 use crate::queue::profile::{Clock, Clocks, Column, Doubt, Kind, Layout, Profile, Role, Shape};
 use crate::text::{clean, sql_name};
 
@@ -20,6 +24,8 @@ pub(crate) struct Draft {
     /// The channels on which sessions listen.
     pub(super) listened: Vec<String>,
     pub(super) groups: Vec<Group>,
+    /// The evidence for the keys that [`Draft::fit_writes`] has added.
+    why_key: BTreeMap<String, String>,
     points: i32,
     doubt: Option<&'static str>,
 }
@@ -41,8 +47,16 @@ impl Draft {
         );
         let (points, doubt) = (score.points, score.doubt);
         let listened = statements.listened_to().into_iter().collect();
-        let mut draft =
-            Self { shape, reading, time: sample.time, listened, groups: sample.groups, points, doubt };
+        let mut draft = Self {
+            shape,
+            reading,
+            time: sample.time,
+            listened,
+            groups: sample.groups,
+            why_key: BTreeMap::new(),
+            points,
+            doubt,
+        };
         draft.reading.layout.every_row_waits = draft.deletes_done_rows();
         Ok(draft)
     }
@@ -71,6 +85,7 @@ impl Draft {
             time: sample.time,
             listened,
             groups: sample.groups,
+            why_key: BTreeMap::new(),
             points: SURE,
             doubt: None,
         })
@@ -227,9 +242,36 @@ impl Draft {
         (layout.is_guessed, layout.channel_is_default) = (true, false);
     }
 
+    /// Adds what it takes to write as the application does. Returns a line for each change.
+    pub(crate) async fn fit_writes(&mut self, session: &Session) -> Result<Vec<ReadingLine>, Error> {
+        let mut lines = Vec::new();
+        for fitted in Box::pin(fit(session, &self.shape, &mut self.reading.layout, &self.time)).await? {
+            self.why_key.insert(fitted.key, fitted.why.clone());
+            let label = "writes".to_owned();
+            lines.push(ReadingLine {
+                label,
+                text: fitted.setting,
+                why: fitted.why,
+                ..ReadingLine::default()
+            });
+        }
+        Ok(lines)
+    }
+
     pub(crate) fn to_toml(&self) -> String {
         let Reading { layout, words, why_word, why_clock } = &self.reading;
         let note = |key: &str| match key.split_once('.') {
+            _ if self.why_key.contains_key(key) => self.why_key.get(key).cloned(),
+            None if key == "strict" && layout.strict => Some(
+                "A worker invents no word for running, and doesn't start if the table rejects its writes."
+                    .into(),
+            ),
+            None if key == "order" && layout.order.0.is_empty() => {
+                let name = &names::priority(&self.shape)?.name;
+                Some(format!(
+                    "To claim by priority, add: order = \"{name} desc\", or \"{name}\" for low numbers first"
+                ))
+            }
             Some(("states", state)) => {
                 let words = layout.words(JobState::from_word(state)?).iter();
                 let reasons = words.filter_map(|word| Some(format!("{word}: {}", why_word.get(word)?)));
@@ -261,7 +303,7 @@ impl Draft {
         text += &Layout { name: Some(clean(self.name())), ..layout.clone() }.to_toml(&note);
         let unclear: Vec<&str> =
             words.iter().map(String::as_str).filter(|w| layout.state_of(w).is_none()).collect();
-        let is_used = |name: &&str| layout.roles().any(|(_, used)| used == *name);
+        let is_used = |name: &&str| layout.uses(name);
         let unused =
             self.shape.columns.iter().map(|column| column.name.as_str()).filter(|name| !is_used(name));
         let unsettled = self.clocks().into_iter().filter(|(_, clock)| *clock == Clock::Unknown);
@@ -286,24 +328,4 @@ pub(in crate::queue) fn name_state_column(layout: &mut Layout, shape: &Shape) {
     if let Some(column) = usual.filter(|_| !layout.has(Role::Status) && !layout.states.is_empty()) {
         layout.add(Role::Status, &column.name);
     }
-}
-
-/// The clock of each time column, by what the layout says. On a server in UTC, a time without a zone needs no word.
-pub(in crate::queue) fn clocks_of(layout: &Layout, shape: &Shape, time: &ServerTime) -> Clocks {
-    let names = layout.roles().filter(|(role, _)| role.is_time()).map(|(_, name)| name);
-    let clock = |name: &str| {
-        let (kind, said) = (shape.column(name)?.kind, layout.times.get(name));
-        let said = said.or(layout.zone.as_ref().filter(|_| kind == Kind::Timestamp));
-        let clock = match (kind, said.map(|text| Clock::parse(text, &time.zone))) {
-            (Kind::Timestamptz | Kind::Date, _) => Clock::Native,
-            (Kind::Timestamp, None) if time.offset == 0.0 => Clock::Native,
-            (Kind::Timestamp, Some(clock @ (Clock::Native | Clock::Zone(_)))) => clock,
-            (Kind::Integer | Kind::Number, Some(clock @ Clock::Epoch(_))) => clock,
-            (Kind::Bool, _) => return None,
-            (_, None) if shape.column(name)?.is_number_flag() => return None,
-            _ => Clock::Unknown,
-        };
-        Some((name.to_owned(), clock))
-    };
-    names.filter_map(clock).collect()
 }

@@ -8,7 +8,7 @@ const LATE_RESULT: &str = "A late result of the old worker is ignored only if yo
                            when they finish a job.";
 
 /// Sets `fencing` if the table has a whole lease and ordinary columns, and takes it away otherwise.
-pub(super) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
+pub(in crate::queue) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
     let is_of = |role, kinds: &[Kind]| {
         layout
             .column(role)
@@ -27,16 +27,19 @@ pub(super) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
     let has_one_word =
         [JobState::Ready, JobState::Running].iter().all(|state| layout.words(*state).len() == 1);
     let is_simple = !layout.has(Role::DeletedAt)
+        && !layout.has(Role::CancelledAt)
         && layout.conditions == Default::default()
         && layout.unknown.is_empty()
         && (layout.fencing.is_some() || !has_odd_column(layout, shape));
     if !(has_lease && has_plain_times && has_one_word && is_simple && layout.lacks_for_work().is_empty()) {
-        (layout.fencing, layout.attempts_count) = (None, None);
+        if layout.fencing.take().is_some() {
+            layout.attempts_count = None;
+        }
         return;
     }
     layout.usual_words.clear();
-    // The state column says all that these would.
-    layout.columns.retain(|role, _| !matches!(role, Role::FailedAt | Role::CancelledAt));
+    // The state column says all that this would.
+    layout.columns.retain(|role, _| *role != Role::FailedAt);
     if let Some(locked_at) = layout.columns.remove(&Role::LockedAt) {
         layout.columns.entry(Role::StartedAt).or_insert(locked_at);
     }

@@ -63,6 +63,7 @@ fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
     guess.read_dropouts();
     guess.fill_in_due();
     guess.allow_usual_words();
+    guess.read_order();
     let Reading { layout, why_clock, .. } = &mut guess.found;
     for (name, settled) in clocks::settle(shape, layout, sample, sample.is_read && sample.groups.is_empty())
     {
@@ -200,6 +201,17 @@ impl<'a> Guesser<'a> {
             is_expiry(&column.name) && running.peek().is_some() && running.all(has) && !waiting.any(has)
         };
         let end = self.unused_times().find(only_running_rows_have);
+        let layout = &self.found.layout;
+        let is_set_afterwards = layout.column(Role::StartedAt).is_some_and(|name| fits(name, "attemptat$"))
+            && self
+                .sample
+                .groups
+                .iter()
+                .filter(is_running)
+                .any(|group| !group.has(layout, Role::StartedAt));
+        if is_set_afterwards {
+            self.found.layout.columns.remove(&Role::StartedAt);
+        }
         if let Some(end) = end.filter(|_| !self.found.layout.has(Role::LockedUntil)) {
             self.found.layout.add(Role::LockedUntil, &end.name);
         }
@@ -418,6 +430,15 @@ impl<'a> Guesser<'a> {
         }
     }
 
+    /// An ascending index says nothing, because that's how every index starts out.
+    fn read_order(&mut self) {
+        if let Some(priority) = names::priority(self.shape)
+            && priority.traits.is_indexed_descending
+        {
+            self.found.layout.order.0.push(format!("{} desc", priority.name));
+        }
+    }
+
     fn fill_in_due(&mut self) {
         if let Some(due) = self.column(Role::RunAt) {
             let mut waiting = self.sample.groups.iter().filter(|group| self.is_waiting(group));
@@ -458,7 +479,7 @@ fn count_from_creation(layout: &mut Layout) {
 }
 
 /// The limit in a partial index such as `where attempts < 5`.
-fn limit_in_index(shape: &Shape, attempts: &Column) -> Option<i64> {
+pub(in crate::queue) fn limit_in_index(shape: &Shape, attempts: &Column) -> Option<i64> {
     shape.predicates.iter().find_map(|sql| {
         let after = sql.split_once(&attempts.name)?.1.trim_start_matches(['"', ' ']);
         let (more, number) =

@@ -1,10 +1,11 @@
 //! Compares a profile that names columns with its table, and lists every mistake.
 
+use super::clocks::clocks_to_write;
 use super::draft::name_state_column;
-use super::sample::Sample;
-use super::states::known_words;
+use super::sample::ServerTime;
+use super::states::read_words;
 use crate::postgres::{Error, Session};
-use crate::queue::profile::{Column, Kind, Layout, Profile, Role, STATES, Shape, squash};
+use crate::queue::profile::{Column, Kind, Layout, LayoutSql, Profile, Role, STATES, Shape, squash};
 use crate::text::{clean, did_you_mean};
 
 /// Empty for a profile in SQL, and if the table is missing or can't be read. Opening the queue reports that.
@@ -24,10 +25,10 @@ pub(crate) async fn find_mistakes(session: &Session, profile: &Profile) -> Resul
         layout.roles().filter_map(|(role, name)| of_column(&shape, role, name)).collect();
     let unused = layout.times.keys().filter(|name| shape.column(name).is_none());
     mistakes.extend(unused.map(|name| format!("times: the table has no column {name}")));
+    let clocks = clocks_to_write(&layout, &shape, &ServerTime::read(session).await?);
+    mistakes.extend(LayoutSql { layout: &layout, shape: &shape, clocks: &clocks }.write_mistakes());
     if let Some(status) = layout.column(Role::Status).and_then(|name| shape.column(name)) {
-        let mut only_status = Layout::default();
-        only_status.add(Role::Status, &status.name);
-        let known = known_words(&shape, status, &Sample::read(session, &shape, &only_status).await?);
+        let known = read_words(session, &shape, status).await?;
         for state in STATES {
             let wrong =
                 layout.words(state).iter().filter_map(|word| of_word(&layout, status, &known, word));

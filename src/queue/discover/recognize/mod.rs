@@ -10,7 +10,6 @@ mod clocks;
 mod draft;
 mod fencing;
 mod guess;
-mod habits;
 mod mistakes;
 mod names;
 mod questions;
@@ -31,11 +30,16 @@ use crate::text::{clean, sql_name};
 pub(crate) use channel::ChannelSigns;
 use channel::Statements;
 pub(in crate::queue) use channel_finder::ChannelFinder;
+pub(super) use clocks::{clocks_of, clocks_to_write};
 pub(crate) use draft::Draft;
-pub(in crate::queue) use draft::{clocks_of, name_state_column};
-pub(super) use habits::Habits;
+pub(in crate::queue) use draft::name_state_column;
+pub(super) use fencing::choose_fencing;
+pub(super) use guess::limit_in_index;
 pub(crate) use mistakes::find_mistakes;
+pub(super) use names::{fits, is_cancel_mark, is_lease_end, is_step_of_work, may_name_worker};
 pub(in crate::queue) use sample::ServerTime;
+pub(super) use sample::sampled_rows;
+pub(super) use states::read_words;
 pub use suggest::read_table_shape;
 
 /// Number of tables whose columns are read.

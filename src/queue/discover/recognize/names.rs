@@ -4,7 +4,7 @@ use crate::queue::profile::{Column, Kind, Layout, Role, Shape, squash, usual_sta
 
 /// Whether a name fits one of these patterns, which are separated by spaces. A pattern is made of parts that `+`
 /// joins. Each must be in the name: `^` at its start, `$` at its end, `!` not at all. Case and underscores don't count.
-pub(super) fn fits(name: &str, patterns: &str) -> bool {
+pub(in crate::queue) fn fits(name: &str, patterns: &str) -> bool {
     place(name, patterns).is_some()
 }
 
@@ -21,7 +21,7 @@ fn place(name: &str, patterns: &str) -> Option<usize> {
     patterns.split(' ').position(|pattern| pattern.split('+').all(holds))
 }
 
-const LEASE: &str = "lock+!block lease claim reserv process hold held visib hidden ownership";
+const LEASE: &str = "lock+!block lease claim reserv process hold held visib hidden ownership acquir picked taken checkedout";
 const END: &str = "until expir timeout deadline till$ end$ endsat$ endat$";
 /// A time that says nothing about the state of a job.
 const ASIDE: &str =
@@ -31,7 +31,7 @@ const UPDATED: &str = "^stat+chang ^stat+updat ^updat ^modif ^lastupdat ^lastmod
 const EXPIRY: &str = "expir deadline ttl valid keep retain purge timeout";
 const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+!executed executiontime processat \
                    processafter retry+!last ^due+!date visible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
-                   deliverat performat fireat sendat publishat dispatchat attemptat after$ ^sendon$ \
+                   deliverat performat fireat sendat publishat dispatchat attemptat+!^last+!^latest after$ ^sendon$ \
                    triggerat triggertime wakeat wakeup deferuntil deferredto deferreduntil plannedat";
 /// A date with such a name may be the due time, if no time is.
 const DUE_DAY: &str =
@@ -53,6 +53,11 @@ const CREATED: &str = "creat insert enqueu queued added occurred submitted recei
 /// Names of numbers that may count from 1970.
 const EPOCH: &str = "at$ atms$ on$ time$ timems$ until$ untilms$ after$ epoch unix millis ts$ timestamp ^vt$ \
                      ^created$ expires$ expiry$ ^time+ed$";
+
+const CANCELLED: &str = "cancel aborted revoked abort+request stop+request kill+request";
+/// Such a name is a setting for cancelling, or is about something else that's cancelled.
+const NOT_CANCELLED: &str = "able ^cancancel allow auto ^un ^not ^no after until deadline expir timeout schedul ^next ^last \
+                             ^cancelon cancelif cancelwhen prev others notif mail sent ^iscancellation$ periodend";
 
 const NEGATED: &str = "^un ^isun ^not ^isnot ^should ^can ^auto ^allow";
 const COUNT: &str = "attempt retr tries trycount sendcount failcount failurecount failures errorcount deliverycount \
@@ -88,6 +93,35 @@ pub(super) fn is_sent(name: &str) -> bool {
     fits(name, SENT)
 }
 
+/// Whether a time or a flag says that a job was cancelled, or should be.
+pub(in crate::queue) fn is_cancel_mark(column: &Column) -> bool {
+    if !fits(&column.name, CANCELLED) || fits(&column.name, NOT_CANCELLED) {
+        return false;
+    }
+    let is_flag = column.kind == Kind::Bool && column.default_value().as_deref() != Some("true");
+    is_flag || column.is_number_flag() || may_hold_times(column) && starts_unset(column)
+}
+
+/// Whether a time or a flag is named after something that a worker does with a job.
+pub(in crate::queue) fn is_step_of_work(column: &Column) -> bool {
+    let steps =
+        [LOCKED, STARTED, HEARTBEAT, FAILED, DONE, FINISHED, "lasterror processing running inprogress"];
+    let is_setting =
+        column.kind == Kind::Bool && fits(&column.name, "on+!done$ enable allow should auto notif");
+    (may_hold_times(column) || column.kind == Kind::Bool)
+        && !is_setting
+        && (is_lease_end(&column.name) || steps.iter().any(|patterns| fits(&column.name, patterns)))
+}
+
+/// Whether a column may name a worker. Only its values can confirm that.
+pub(in crate::queue) fn may_name_worker(column: &Column) -> bool {
+    const VAGUE: &str = "handl runner owner holder agent node host machine server pod instance process consumer \
+                         daemon dispatcher thread claim lock+!key lease assign runby runningon startedby executedby";
+    matches!(column.kind, Kind::Text | Kind::Uuid | Kind::Integer | Kind::Other)
+        && !may_hold_times(column)
+        && (fits(&column.name, HOLDER) || fits(&column.name, VAGUE))
+}
+
 pub(super) fn is_lock_time(column: &Column) -> bool {
     may_hold_times(column) && fits(&column.name, LOCKED)
 }
@@ -100,18 +134,22 @@ pub(super) fn records_change(column: &Column) -> bool {
         && names.iter().any(|patterns| fits(&column.name, patterns))
 }
 
-pub(super) fn is_lease_end(name: &str) -> bool {
+pub(in crate::queue) fn is_lease_end(name: &str) -> bool {
     fits(name, LEASE) && fits(name, END)
 }
 
 /// Whether a column may hold times. For a number, its values decide later.
-pub(super) fn may_hold_times(column: &Column) -> bool {
+pub(in crate::queue) fn may_hold_times(column: &Column) -> bool {
     column.kind.is_time() || column.kind.is_number() && fits(&column.name, EPOCH)
 }
 
 /// The column that counts the attempts that a job has left.
 pub(super) fn attempts_left(shape: &Shape) -> Option<&Column> {
     shape.columns.iter().find(|c| c.kind == Kind::Integer && fits(&c.name, COUNT) && fits(&c.name, LEFT))
+}
+
+pub(super) fn priority(shape: &Shape) -> Option<&Column> {
+    shape.columns.iter().find(|column| fits(&column.name, "priority$ ^prio$"))
 }
 
 /// A flag that says whether a job that has ended was a success.
@@ -121,7 +159,9 @@ pub(super) fn success_flag(shape: &Shape) -> Option<&Column> {
 
 /// Whether a column may mark rows that no worker takes, for a reason that has no role.
 pub(super) fn may_take_rows_out(column: &Column) -> bool {
-    (column.kind == Kind::Bool || column.kind.is_time() && starts_unset(column)) && fits(&column.name, OUT)
+    (column.kind == Kind::Bool || column.kind.is_time() && starts_unset(column))
+        && fits(&column.name, OUT)
+        && !is_cancel_mark(column)
 }
 
 /// Whether it's the time of something that may have ended a job, such as `resolved_at`.
@@ -138,7 +178,7 @@ pub(super) fn is_unexplained_event(column: &Column) -> bool {
 /// Gives roles to the columns. Without `with_status`, only marker columns say what state a row is in.
 pub(super) fn assign(shape: &Shape, with_status: bool) -> Layout {
     let (schema, table) = (Some(shape.schema.clone()), shape.table.clone());
-    let layout = Layout { schema, table, is_guessed: true, ..Layout::default() };
+    let layout = Layout { schema, table, is_guessed: true, strict: true, ..Layout::default() };
     let mut roles = Roles { shape, layout };
     shape.key.iter().for_each(|name| roles.layout.add(Role::Id, name));
     if shape.key.is_empty() {
@@ -146,6 +186,9 @@ pub(super) fn assign(shape: &Shape, with_status: bool) -> Layout {
     }
     if let Some(status) = state_column(shape).filter(|_| with_status) {
         roles.layout.add(Role::Status, &status.name);
+    }
+    for mark in shape.columns.iter().filter(|column| is_cancel_mark(column)) {
+        roles.layout.add(Role::CancelledAt, &mark.name);
     }
     roles.take_times();
     roles.take_booleans();
@@ -226,7 +269,6 @@ impl<'a> Roles<'a> {
         self.take(Role::LockedAt, LOCKED, is_marker);
         self.take(Role::StartedAt, STARTED, is_marker);
         self.take(Role::FailedAt, FAILED, is_marker);
-        self.take(Role::CancelledAt, "cancel", is_marker);
         self.take(Role::DeletedAt, "deleted", is_marker);
         self.take(Role::FinishedAt, FINISHED, is_marker);
         // Beside a state column, applications also set such a time when a job has failed.
@@ -258,7 +300,6 @@ impl<'a> Roles<'a> {
             is_flag,
         );
         self.take(Role::FailedAt, "failed dead+!deadline poison", is_flag);
-        self.take(Role::CancelledAt, "cancel", is_flag);
         self.take(Role::DeletedAt, "deleted", is_flag);
     }
 

@@ -61,6 +61,9 @@ impl Draft {
                 _ => {}
             }
         }
+        if !self.layout().order.0.is_empty() {
+            lines.push(line("order", &self.layout().order.0.join(", "), "", None));
+        }
         lines.push(match &self.layout().channel {
             Some(name) => line(
                 "channel",
@@ -76,7 +79,8 @@ impl Draft {
     fn state_lines(&self, sql: LayoutSql<'_>, state: JobState) -> Vec<Line> {
         let rules = sql.rules();
         let can_have_word = self.layout().has(Role::Status) && self.layout().words(state).is_empty();
-        let wordless = can_have_word.then_some(Topic::Wordless(state));
+        let has_no_word = state == JobState::Running && sql.lacks_running_state();
+        let wordless = (can_have_word && !has_no_word).then_some(Topic::Wordless(state));
         let is_time_unclear =
             matches!(state, JobState::Ready) && rules.iter().any(|rule| rule.state == state);
         if let Some(why) = sql.unknown_states(&rules).get(&state).filter(|_| !is_time_unclear) {
@@ -110,7 +114,8 @@ impl Draft {
             && can_have_word
             && matches!(state, JobState::Running | JobState::Done | JobState::Failed)
         {
-            lines.push(line(state.word(), "no word is known for it", "", wordless));
+            let text = if has_no_word { "the table has no such state" } else { "no word is known for it" };
+            lines.push(line(state.word(), text, "", wordless));
         }
         if let Some(first) = lines.first_mut() {
             first.shown.counts = Some(Counted::State(state));

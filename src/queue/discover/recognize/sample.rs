@@ -183,7 +183,7 @@ impl<'a> Wanted<'a> {
             attempts = number(Role::Attempts).map_or("0".to_owned(), |made| format!("coalesce({made}, 0)")),
             latest = latest.collect::<Vec<_>>().join(", "),
             lags = lags.collect::<Vec<_>>().join(", "),
-            rows = rows(shape),
+            rows = sampled_rows(shape),
         )
     }
 
@@ -221,7 +221,8 @@ fn due_again(shape: &Shape, layout: &Layout) -> String {
     conditions.join(" or ")
 }
 
-fn rows(shape: &Shape) -> String {
+/// A select of the whole table, or of both ends of a large one.
+pub(in crate::queue) fn sampled_rows(shape: &Shape) -> String {
     let relation = shape.relation();
     if shape.rows <= f64::from(WHOLE) {
         return format!("select * from {relation} limit {WHOLE}");

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::sample::{Group, Sample};
 use crate::model::JobState;
+use crate::postgres::{Error, Session};
 use crate::queue::profile::{
     Column, Kind, Layout, Role, Shape, is_set_by_people, literals, means_later, means_retry, spell_like,
     squash, usual_state,
@@ -19,6 +20,17 @@ pub(super) type Meaning = (Option<JobState>, &'static str);
 pub(super) const USUAL: &str = "a usual word";
 /// The evidence for a word that means failed in some rows, and a retry in others.
 pub(super) const PARTLY_RETRIED: &str = "some of its rows are due again later";
+
+/// Reads the [`known_words`] of a column.
+pub(in crate::queue) async fn read_words(
+    session: &Session,
+    shape: &Shape,
+    status: &Column,
+) -> Result<Vec<String>, Error> {
+    let mut only_status = Layout::default();
+    only_status.add(Role::Status, &status.name);
+    Ok(known_words(shape, status, &Sample::read(session, shape, &only_status).await?))
+}
 
 /// Every word that the column is known to take.
 pub(super) fn known_words(shape: &Shape, status: &Column, sample: &Sample) -> Vec<String> {
@@ -260,6 +272,8 @@ pub(super) fn missing_usual_words(layout: &Layout, status: &Column) -> Vec<(JobS
         return Vec::new();
     }
     usual()
+        // The application may mark running jobs by their lease alone.
+        .filter(|(state, _)| *state != JobState::Running)
         .filter(|(state, _)| layout.words(*state).is_empty() && !layout.has_unclear.contains(state))
         .collect()
 }

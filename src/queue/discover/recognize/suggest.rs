@@ -30,6 +30,7 @@ pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<Ta
     let Some(mut draft) = Draft::of_table(session, name).await? else { return Ok(None) };
     let found = Box::pin(ChannelFinder::default().find(session, &draft.shape, None)).await?;
     draft.reading.layout.channel = found.map(|channel| channel.name);
+    draft.fit_writes(session).await?;
     let shape = &draft.shape;
     let with_values = shape.columns.iter().filter(|column| !column.labels.is_empty());
     Ok(Some(TableShape {

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use evidence::Evidence;
-pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneWatch};
+pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneWatch, zone_setting};
 
 /// How long a command waits for new rows, if the newest one may have been written just now in another zone.
 pub(crate) const SECOND_LOOK: Duration = Duration::from_secs(4);

@@ -106,13 +106,7 @@ impl ZoneWatch {
     }
 
     fn new(profile: &Profile, probe: Probe, server_zone: &str) -> Self {
-        let name = clean(profile.usual_name().split(':').next().unwrap_or_default());
-        let is_bare = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-        let setting = match (profile.is_guessed(), is_bare) {
-            (true, _) => "in a saved profile".to_owned(),
-            (false, true) => format!("under [limits.{name}]"),
-            (false, false) => format!("under [limits.{name:?}]"),
-        };
+        let setting = zone_setting(profile);
         let server_zone = server_zone.to_owned();
         Self {
             probe,
@@ -196,4 +190,15 @@ pub(in crate::queue) struct WatchedColumn<'a> {
 async fn holds(session: &Session, condition: Option<&str>) -> Result<bool, Error> {
     let Some(condition) = condition else { return Ok(true) };
     session.query_one(&format!("select ({condition}) is true"), &[]).await?.field(0)
+}
+
+/// Where a person sets the zone of this profile.
+pub(in crate::queue) fn zone_setting(profile: &Profile) -> String {
+    let name = clean(profile.usual_name().split(':').next().unwrap_or_default());
+    let is_bare = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    match (profile.is_guessed(), is_bare) {
+        (true, _) => "in a saved profile".to_owned(),
+        (false, true) => format!("under [limits.{name}]"),
+        (false, false) => format!("under [limits.{name:?}]"),
+    }
 }

@@ -4,7 +4,9 @@
 //! `docs/sql/claim.sql` shows a finished statement.
 
 use crate::queue::profile::{AttemptsCount, Role};
-use crate::queue::sql::{Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
+use crate::queue::sql::{
+    Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, SentRows, nested,
+};
 use crate::text::{quote_ident, quote_literal};
 
 const LEASE_END: &str = "now() + make_interval(secs => $3)";
@@ -41,7 +43,10 @@ impl Builder<'_> {
     /// status again, because a child table may be added at any time, and its rows can have the same ctids.
     pub(super) fn claim_waiting(&self, choose: Choice, types: Listed) -> String {
         let p = self.p;
-        if !p.has_index_per_state() || self.types.is_partitioned {
+        if !p.has_index_per_state()
+            || self.types.is_partitioned
+            || self.types.sent_rows != SentRows::default()
+        {
             return self.claim_rows(&choose(&self.rows(&self.due_columns(true), &CLAIM), types));
         }
         let columns = format!("t.ctid as at, {} as id, {} as due", p.id(), p.run_at());
@@ -84,9 +89,27 @@ impl Builder<'_> {
         set: &[String],
         set_given_up: &[String],
     ) -> String {
+        let mut due_rows = nested(due_rows, 2);
+        let mut more_returned = String::new();
+        let mut more_selected = String::new();
+        let mut order = "";
+        if self.types.sent_rows != SentRows::default() {
+            more_returned = format!(",\n    {}", self.returned_rows());
+            more_selected = format!(
+                ",\n       case when octet_length(k.whole_row) <= {MAX_INLINE_PAYLOAD} then k.whole_row end, k.row_before"
+            );
+        }
+        if self.work.is_some_and(|work| work.own_order.is_some()) {
+            due_rows = format!("select r.*, row_number() over () as turn from ({due_rows}) r");
+            more_returned += ", d.turn";
+            order = "\norder by k.turn";
+        }
         let sql = format!(
             include_str!("claim/claim_due.sql"),
-            due_rows = nested(due_rows, 2),
+            due_rows = due_rows,
+            more_returned = more_returned,
+            more_selected = more_selected,
+            order = order,
             table = self.p.relation(),
             set_claimed = set.join(",\n      "),
             is_same_row = self.is_at("d"),

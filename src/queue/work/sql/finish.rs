@@ -254,17 +254,19 @@ impl Builder<'_> {
 
     /// $1 id, $2 token. Returns the payload in ordered chunks. Each row also has the total size in bytes.
     pub(super) fn payload(&self) -> String {
-        let p = self.p;
-        let Some(payload) = &p.columns.payload else { return String::new() };
+        let Some(payload) = &self.p.columns.payload else { return String::new() };
+        self.in_chunks(&format!("textsend({}::text)", self.p.t(payload)), "$2")
+    }
+
+    pub(super) fn in_chunks(&self, bytes: &str, token: &str) -> String {
         // Without OFFSET 0 the payload would be read and converted again for each chunk.
         format!(
             "select octet_length(p.bytes), substring(p.bytes from n for {PART})\n\
-             from (select textsend({payload}::text) as bytes from {rel} t\n      \
+             from (select {bytes} as bytes from {rel} t\n      \
                    where {is_leased} offset 0) p,\n     \
                   lateral generate_series(1, greatest(octet_length(p.bytes), 1), {PART}) n",
-            payload = p.t(payload),
-            rel = p.relation(),
-            is_leased = self.is_leased("$1::text", "$2"),
+            rel = self.p.relation(),
+            is_leased = self.is_leased("$1::text", token),
         )
     }
 

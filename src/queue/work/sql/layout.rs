@@ -25,6 +25,8 @@ impl Builder<'_> {
             claim_one: self.claim_statement(&one, &work.set_claimed, &work.set_given_up),
             undo_claim: self.layout_undo_claim(work),
             payload: self.payload(),
+            whole_row: self.whole_row(),
+            row_excerpt: self.row_excerpt(),
             pick: self.layout_pick(work, Listed::AllBut),
             pick_types: self.layout_pick(work, Listed::Only),
             earliest: self.layout_earliest(work, Listed::AllBut),
@@ -72,7 +74,7 @@ impl Builder<'_> {
             lease_end = work.lease_end.as_ref().map_or("0", |end| &end.time),
             table = self.p.relation(),
             is_wanted = is_wanted,
-            order = work.order,
+            order = work.own_order.as_ref().unwrap_or(&work.due_order),
             limit = at.limit,
             lock = at.lock,
         )
@@ -86,7 +88,7 @@ impl Builder<'_> {
             is_ready = work.is_ready,
             is_later = work.is_later,
             due = work.due,
-            order = work.order,
+            order = work.due_order,
             lease_end = work.lease_end.as_ref().map_or("null", |end| &end.time),
             is_leased = work.lease_end.as_ref().map_or("false", |end| &end.is_leased),
         )

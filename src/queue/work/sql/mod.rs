@@ -5,6 +5,7 @@ mod enqueue;
 mod finish;
 mod layout;
 mod prune;
+mod whole_rows;
 
 use crate::queue::profile::Role;
 use crate::queue::sql::{Builder, Listed, Statements};
@@ -30,6 +31,8 @@ impl Builder<'_> {
             claim_one: self.claim_one(),
             undo_claim: self.undo_claim(),
             payload: self.payload(),
+            whole_row: self.whole_row(),
+            row_excerpt: self.row_excerpt(),
             pick: self.pick(Listed::AllBut),
             pick_types: self.pick(Listed::Only),
             earliest: self.earliest(due, Listed::AllBut),

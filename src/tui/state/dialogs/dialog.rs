@@ -1,6 +1,7 @@
 //! Dialogs, and what keys do in them.
 
 use super::command_palette::Palette;
+use super::drain_view::DrainView;
 pub use super::operation_popup::Popup;
 use super::outcome::{Item, Outcome, close_on_any_leave};
 use super::table_view::TableView;
@@ -48,6 +49,7 @@ pub enum Dialog {
     Job(Box<JobView>),
     Operation(Box<Popup>),
     Table(Box<TableView>),
+    Drain(Box<DrainView>),
     Text {
         title: String,
         lines: Vec<String>,
@@ -111,6 +113,7 @@ impl Dialog {
             | Self::Details { top }
             | Self::Report { top, .. }
             | Self::Runbook { top, .. } => Some(top),
+            Self::Drain(view) => Some(&mut view.top),
             Self::Job(view) => Some(&mut view.top),
             _ => None,
         }
@@ -152,6 +155,7 @@ impl Dialog {
             Self::Job(view) => job_key(view, key, keys),
             Self::Session(_) if is(Action::CancelQuery) || is(Action::Terminate) => Outcome::CloseAndHandle,
             Self::Operation(popup) => popup.key(key),
+            Self::Drain(view) => view.key(key),
             Self::Table(view) => view.key(key),
             Self::Text { intent: Some(intent), .. } => match key {
                 Key::Enter | Key::Char('y') => Outcome::CloseAndSend(intent.clone()),

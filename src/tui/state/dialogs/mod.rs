@@ -2,6 +2,7 @@
 
 pub mod command_palette;
 pub mod dialog;
+pub(super) mod drain_view;
 pub mod operation_popup;
 pub mod outcome;
 pub mod start_operation;

@@ -4,6 +4,7 @@ use super::dialog::Dialog;
 use super::table_view::TableView;
 use crate::config::keys::Action;
 use crate::model::{Intent, Now, TableEvent, TableIntent};
+use crate::tui::state::embedded_worker::on_drain;
 use crate::tui::state::log::events::Tone;
 use crate::tui::state::{App, notice, refuse};
 
@@ -37,6 +38,7 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
         }
         (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => view.show(reading),
         (TableEvent::Reading(_), _) => {}
+        (TableEvent::Drain(event), _) => on_drain(app, event, now),
         (TableEvent::Saved { queue, path }, _) => {
             app.dialog.take_if(|dialog| matches!(dialog, Dialog::Table(_)));
             app.world.log.push(now, Tone::Action, format!("{queue}: saved its profile as {path}"));

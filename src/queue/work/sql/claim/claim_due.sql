@@ -6,7 +6,7 @@ with due as materialized (
   from due d
   where {is_same_row} and not d.exhausted and not d.suspect
   returning {job_columns},
-    d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due
+    d.expired as expired, d.timed as timed, date_part('epoch', d.due::timestamptz) as due{more_returned}
 ), gave_up as (
   update {table} t
   set {set_given_up}
@@ -17,7 +17,7 @@ with due as materialized (
 select k.id, k.token, k.job_type, case when octet_length(k.payload) <= {max_payload} then k.payload end, k.key,
        k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
        not k.small or octet_length(k.payload) > {max_payload},
-       (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted)
+       (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted){more_selected}
 from (
   select count(*)::text as n,
          (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
@@ -25,4 +25,4 @@ from (
          date_part('epoch', now() + make_interval(secs => $3))::text as until
   from gave_up
 ) g left join taken k on true
-where {usual_path}
+where {usual_path}{order}

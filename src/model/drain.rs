@@ -1,0 +1,70 @@
+//! What a person sees before and after a worker starts on a hand-written table.
+
+use serde::{Deserialize, Serialize};
+
+/// What a worker would do with a table, and what the rows say about that.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct WorkReview {
+    pub queue: String,
+    pub takes: String,
+    pub order: String,
+    pub writes: String,
+    /// What the command gets. Empty for other handlers.
+    pub gives: String,
+    pub ignores: String,
+    pub refusal: Option<String>,
+    /// Sentences about writes that may harm a job.
+    pub warnings: Vec<String>,
+    /// A sentence about the writes that had no rows to be compared with.
+    pub unchecked: Option<String>,
+    pub notes: Vec<String>,
+}
+
+impl WorkReview {
+    pub(crate) const UNKNOWN_RULES: &str = "pgwake can't know the rules in your code, such as an order for each key or jobs that only some workers may take.";
+    /// In place of a review, for pgwake's own tables.
+    pub(crate) const OF_OWN_QUEUE: &str = "It takes due jobs and expired leases, earliest first, and writes their lease and result. A command gets the payload on \
+         standard input.";
+
+    /// Each with its label.
+    pub(crate) fn terms(&self) -> Vec<(&'static str, &str)> {
+        let mut terms: Vec<(&str, &str)> = vec![
+            ("takes", &self.takes),
+            ("order", &self.order),
+            ("writes", &self.writes),
+            ("passes on", &self.gives),
+            ("ignores", &self.ignores),
+        ];
+        terms.retain(|(_, text)| !text.is_empty());
+        terms
+    }
+}
+
+/// How it went with the one job that a worker ran on trial.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct FirstJob {
+    /// A sentence.
+    pub outcome: String,
+    pub is_done: bool,
+    /// The values may be secret, so recordings leave them out.
+    #[serde(skip)]
+    pub changes: Vec<ColumnChange>,
+    pub unchanged: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct ColumnChange {
+    pub column: String,
+    pub before: String,
+    pub after: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum DrainEvent {
+    /// The error says why no worker can start.
+    Reviewed {
+        queues: Vec<String>,
+        reviews: Result<Vec<WorkReview>, String>,
+    },
+    Tried(FirstJob),
+}

@@ -1,0 +1,107 @@
+//! Puts into words which jobs a worker takes from a hand-written table, and what it writes. No I/O.
+
+use crate::model::{JobState, WorkReview};
+use crate::queue::profile::{LayoutSql, Role, Transition, Written};
+use crate::text::{clean, counted};
+
+/// `is_like_own`: the worker uses the statements of pgwake's own queue.
+pub(super) fn describe_work(table: LayoutSql<'_>, is_like_own: bool) -> WorkReview {
+    let layout = table.layout;
+    let unused = table.shape.columns.iter().map(|column| &column.name);
+    let unused: Vec<&str> = unused
+        .filter(|name| !layout.uses(name) && !table.shape.key.contains(name))
+        .map(String::as_str)
+        .collect();
+    WorkReview {
+        takes: clean(&taken_jobs(table, is_like_own)),
+        order: clean(&order(table)),
+        writes: clean(&writes(table, is_like_own)),
+        gives: clean(&format!("{} on standard input", layout.column(Role::Payload).unwrap_or("nothing"))),
+        ignores: if unused.is_empty() { "no column".to_owned() } else { clean(&unused.join(", ")) },
+        notes: Vec::from_iter(ageing_lock(table)),
+        ..WorkReview::default()
+    }
+}
+
+fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
+    let layout = table.layout;
+    let mut words = layout.words(JobState::Ready).to_vec();
+    if is_like_own {
+        words.truncate(1);
+    }
+    let mut text = format!("'{}' jobs", words.join("' or '"));
+    let due: Vec<&str> = table.due_columns().map(|column| column.name.as_str()).collect();
+    if !due.is_empty() {
+        text += &format!(" that are due by {}", due.join(" and "));
+    }
+    if let Some(end) = layout.column(Role::LockedUntil) {
+        text += &format!(", and running ones whose {end} has passed");
+    }
+    let marks = [layout.all(Role::CancelledAt), layout.all(Role::DeletedAt)].concat();
+    if !marks.is_empty() {
+        text += &format!("; none with {}", marks.join(" or "));
+    }
+    if layout.conditions != Default::default() {
+        text += "; none that [conditions] names";
+    }
+    text
+}
+
+fn order(table: LayoutSql<'_>) -> String {
+    let mut keys = Vec::new();
+    for key in table.layout.sort_keys() {
+        keys.push(format!("{} {}", if key.is_descending { "highest" } else { "lowest" }, key.column));
+    }
+    keys.push(match table.column(Role::RunAt).or(table.column(Role::CreatedAt)) {
+        Some(time) => format!("earliest {}", time.name),
+        None => "lowest id".to_owned(),
+    });
+    keys[0] += " first";
+    keys.join(", then ")
+}
+
+fn writes(table: LayoutSql<'_>, is_like_own: bool) -> String {
+    let layout = table.layout;
+    let word = |state: JobState| layout.words(state).first().cloned().unwrap_or_default();
+    let failed = word(JobState::Failed);
+    let end = match (layout.column(Role::Attempts), layout.column(Role::MaxAttempts)) {
+        (Some(_), Some(most)) => format!(", or '{failed}' at {most}"),
+        (made, _) if is_like_own && (made.is_none() || table.counts_claims()) => {
+            ", and retries without a limit".to_owned()
+        }
+        (Some(_), None) => {
+            format!(", or '{failed}' after {}", counted(table.attempt_limit().into(), "attempt"))
+        }
+        (None, _) => format!(", or '{failed}' at the first failure"),
+    };
+    let mut text = format!("'{}', then '{}'{end}", word(JobState::Running), word(JobState::Done));
+    let updates = [table.claiming(), table.finishing(&[]), table.giving_up(&[], "''"), table.backing_off()];
+    let mut names = Vec::new();
+    for column in table.shape.columns.iter().filter(|column| table.is_writable(column)) {
+        let is_written = updates.iter().any(|update| update.columns().any(|written| written == column));
+        if is_written || layout.is(&column.name, &[Role::Attempts]) {
+            names.push(column.name.as_str());
+        }
+    }
+    if !names.is_empty() {
+        text += &format!("; also {}", names.join(", "));
+    }
+    text
+}
+
+/// Many applications take a job back once its lock has some age. Only their code says which.
+fn ageing_lock(table: LayoutSql<'_>) -> Option<String> {
+    let layout = table.layout;
+    let has_end = layout.writes_of(Transition::Claim).any(|(_, how)| *how == Written::LeaseEnd);
+    if has_end || layout.has(Role::LockedUntil) || layout.has(Role::HeartbeatAt) {
+        return None;
+    }
+    let mut starts = [Role::LockedAt, Role::StartedAt, Role::UpdatedAt]
+        .into_iter()
+        .filter_map(|role| table.column(role));
+    let name = &starts.find(|start| table.now_in(start).is_some())?.name;
+    Some(clean(&format!(
+        "If your application takes jobs back by the age of {name}, a longer job runs twice. \
+         heartbeat_at = \"{name}\" under [columns] keeps it fresh."
+    )))
+}

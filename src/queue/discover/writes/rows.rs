@@ -1,0 +1,215 @@
+//! Reads the newest rows of each state, and what pgwake's updates would make of them. No text leaves the server.
+
+use std::collections::BTreeMap;
+
+use tokio_postgres::types::Type;
+
+use crate::model::JobState;
+use crate::postgres::{Error, Param, Session, named};
+use crate::queue::discover::recognize::sampled_rows;
+use crate::queue::profile::{Clock, Column, Kind, LayoutSql, Role, Transition, Update};
+use crate::text::{quote_ident, quote_literal};
+
+const ROWS_PER_STATE: u32 = 100;
+/// An index gives this many rows of a state, of which the newest count.
+const FROM_INDEX: u32 = 2_000;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Row {
+    /// The columns that have a value. That's seconds from now for a time, the number for a count, and a hash for a name.
+    values: BTreeMap<String, f64>,
+    /// The CHECK constraints that reject the row.
+    pub rejected_by: Vec<String>,
+}
+
+impl Row {
+    pub(super) fn get(&self, column: &Column) -> Option<f64> {
+        self.values.get(&column.name).copied()
+    }
+}
+
+/// The number of rows in which the column has a value.
+pub(super) fn filled(rows: &[Row], column: &Column) -> usize {
+    rows.iter().filter(|row| row.get(column).is_some()).count()
+}
+
+/// False without rows.
+pub(super) fn all_have(rows: &[Row], column: &Column) -> bool {
+    !rows.is_empty() && filled(rows, column) == rows.len()
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Rows {
+    theirs: BTreeMap<JobState, Vec<Row>>,
+    ours: BTreeMap<Transition, Vec<Row>>,
+    /// Why some rows weren't read.
+    pub trouble: Option<Error>,
+}
+
+impl Rows {
+    /// The application's rows. `Ready` includes those that aren't due yet.
+    pub(super) fn theirs(&self, state: JobState) -> &[Row] {
+        self.theirs.get(&state).map_or(&[], Vec::as_slice)
+    }
+
+    /// The rows as pgwake would leave them.
+    pub(super) fn ours(&self, at: Transition) -> &[Row] {
+        self.ours.get(&at).map_or(&[], Vec::as_slice)
+    }
+
+    /// Fails only if the session is lost. After any other error, the remaining states stay without rows.
+    pub(super) async fn read(
+        session: &Session,
+        table: LayoutSql<'_>,
+        wanted: &[Transition],
+    ) -> Result<Self, Error> {
+        let mut rows = Self::default();
+        match rows.read_all(session, table, wanted).await {
+            Err(e) if e.is_session_lost() => return Err(e),
+            outcome => rows.trouble = outcome.err(),
+        }
+        Ok(rows)
+    }
+
+    async fn read_all(
+        &mut self,
+        session: &Session,
+        table: LayoutSql<'_>,
+        wanted: &[Transition],
+    ) -> Result<(), Error> {
+        for state in [JobState::Running, JobState::Ready, JobState::Done, JobState::Failed] {
+            self.theirs.insert(state, measure(session, table, &newest(table, state)).await?);
+        }
+        // A cast to a domain would run the domain's checks.
+        let mut shape = table.shape.clone();
+        for column in &mut shape.columns {
+            column.type_name.clone_from(&column.traits.plain_type);
+        }
+        let table = LayoutSql { shape: &shape, ..table };
+        let kept = kept_in(table, self.theirs(JobState::Done));
+        let claimed = after(table, &table.claiming(), &newest(table, JobState::Ready));
+        for at in wanted {
+            let sql = match at {
+                Transition::Claim => claimed.clone(),
+                Transition::Done => after(table, &table.finishing(&kept), &claimed),
+                Transition::Failed => after(table, &table.giving_up(&kept, "'error'::text"), &claimed),
+                // Later, it will release the jobs of its own worker.
+                Transition::Release if self.theirs(JobState::Running).is_empty() => {
+                    after(table, &table.releasing(), &claimed)
+                }
+                Transition::Release => after(table, &table.releasing(), &newest(table, JobState::Running)),
+                Transition::Retry => match table.retrying() {
+                    Ok(retry) => after(table, &retry.update, &newest(table, JobState::Failed)),
+                    Err(_) => continue,
+                },
+            };
+            self.ours.insert(*at, measure(session, table, &sql).await?);
+        }
+        Ok(())
+    }
+}
+
+/// The columns of a lease that the application leaves in done jobs. Empty if those can't be read.
+pub(in crate::queue) async fn read_kept(
+    session: &Session,
+    table: LayoutSql<'_>,
+) -> Result<Vec<Role>, Error> {
+    match measure(session, table, &newest(table, JobState::Done)).await {
+        Err(e) if e.is_session_lost() => Err(e),
+        done => Ok(kept_in(table, &done.unwrap_or_default())),
+    }
+}
+
+fn kept_in(table: LayoutSql<'_>, done: &[Row]) -> Vec<Role> {
+    let mut kept = vec![Role::LockedBy, Role::LockedAt];
+    kept.retain(|role| table.column(*role).is_some_and(|column| filled(done, column) > 0));
+    kept
+}
+
+/// Older rows may be from before the table had all its columns.
+fn newest(table: LayoutSql<'_>, state: JobState) -> String {
+    let is_in = table.is_in(state);
+    let mut source = sampled_rows(table.shape);
+    if state != JobState::Done && has_index(table, state) {
+        source = format!("select * from {} t where {is_in} limit {FROM_INDEX}", table.shape.relation());
+    }
+    let age = [Role::CreatedAt, Role::RunAt, Role::Id].into_iter().find_map(|role| table.column(role));
+    let order = age.map_or_else(String::new, |age| format!(" order by {} desc nulls last", age.sql()));
+    format!("select * from ({source}) t where {is_in}{order} limit {ROWS_PER_STATE}")
+}
+
+fn has_index(table: LayoutSql<'_>, state: JobState) -> bool {
+    let is_listed =
+        |word: &String| table.shape.predicates.iter().any(|sql| sql.contains(&quote_literal(word)));
+    table.column(Role::Status).is_some_and(|status| status.traits.leads_index)
+        || table.layout.has_all_words(state) && table.layout.words(state).iter().all(is_listed)
+}
+
+/// Selects what an update would make of some rows.
+fn after(table: LayoutSql<'_>, update: &Update<'_>, rows: &str) -> String {
+    let mut items = Vec::new();
+    for column in &table.shape.columns {
+        if update.columns().any(|written| written.name == column.name) {
+            items.push(format!(
+                "({})::{} as {}",
+                update.value_of(column),
+                column.type_name,
+                quote_ident(&column.name)
+            ));
+        } else {
+            items.push(column.sql());
+        }
+    }
+    format!("select {} from ({rows}) t, (select false as expired) d", items.join(", "))
+}
+
+async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<Vec<Row>, Error> {
+    let shape = table.shape;
+    let values: Vec<String> = shape.columns.iter().map(|column| value(table, column)).collect();
+    let rejects: Vec<String> =
+        shape.rules.iter().map(|rule| format!("({}) is false", rule.condition)).collect();
+    let sql = format!(
+        "select array[{}]::float8[] as measures, array[{}]::bool[] as rejects\nfrom ({rows}) t",
+        values.join(", "),
+        rejects.join(", ")
+    );
+    // Those of a claim: limit, holder, lease, mark and token.
+    let params: [Param<'_>; 5] = [
+        (&1_i64, Type::INT8),
+        (&"host:1:name", Type::TEXT),
+        (&120.0_f64, Type::FLOAT8),
+        (&0.0_f64, Type::FLOAT8),
+        (&"00000000-0000-4000-8000-000000000000", Type::TEXT),
+    ];
+    let mut all = Vec::new();
+    for found in session.query(&sql, &params).await? {
+        let mut row = Row::default();
+        for (column, value) in shape.columns.iter().zip(named::<Vec<Option<f64>>>(&found, "measures")?) {
+            row.values.extend(value.map(|value| (column.name.clone(), value)));
+        }
+        for (rule, rejects) in shape.rules.iter().zip(named::<Vec<bool>>(&found, "rejects")?) {
+            if rejects {
+                row.rejected_by.push(rule.name.clone());
+            }
+        }
+        all.push(row);
+    }
+    Ok(all)
+}
+
+fn value(table: LayoutSql<'_>, column: &Column) -> String {
+    let sql = column.sql();
+    let value = match (table.now_in(column), table.clock(column), column.kind) {
+        (Some(now), Clock::Epoch(units), _) => format!("({sql}::float8 - {now}) / {units}"),
+        (Some(now), ..) => {
+            format!("date_part('epoch', {sql}::timestamptz) - date_part('epoch', {now}::timestamptz)")
+        }
+        (.., Kind::Integer) => format!("{sql}::float8"),
+        (.., Kind::Uuid) => format!("uuid_hash({sql})"),
+        _ if ["text", "varchar"].contains(&column.base_type.as_str()) => {
+            format!("hashtext(substr({sql}, 1, 100))")
+        }
+        _ => "0".to_owned(),
+    };
+    format!("case when {} then {value} end", column.marks(true))
+}

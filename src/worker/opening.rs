@@ -1,0 +1,171 @@
+//! Chooses a worker's queues, and makes sure that it can serve them without harm.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::handler::AnyHandler;
+use super::{Setup, WorkerError, row_file};
+use crate::model::{Event, Note, Sink, WorkReview};
+use crate::postgres::{Session, Used};
+use crate::queue::profile::Profile;
+use crate::queue::{self, Queue, QueueError, SentRows};
+use crate::text::clean;
+
+/// Which jobs a worker runs.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Scope<'a> {
+    /// Without names, it serves all queues of its setup.
+    pub names: &'a [String],
+    /// It stops after one job, and reports that job's row.
+    pub is_trial: bool,
+}
+
+pub(super) struct Opened {
+    pub queues: Vec<Queue>,
+    /// One for each hand-written table.
+    pub reviews: Vec<WorkReview>,
+}
+
+pub(super) async fn open(
+    session: &Session,
+    setup: &Setup,
+    Scope { names, is_trial }: Scope<'_>,
+    handler: &dyn AnyHandler,
+    sink: &dyn Sink,
+) -> Result<Opened, WorkerError> {
+    let mut queues = open_queues(session, &setup.profiles, names, sink).await?;
+    if let Some(name) = names.iter().find(|name| queues.iter().all(|queue| queue.name() != *name)) {
+        let why = "not found; check queues in [worker] of the configuration file, and this role's rights";
+        return Err(WorkerError::UnfitQueue(clean(name), why.to_owned()));
+    }
+    if names.is_empty() && setup.profiles.iter().all(|p| p.optional) {
+        keep_default_queues(&mut queues);
+    }
+    if queues.is_empty() {
+        return Err(QueueError::NoQueue(clean(&setup.conninfo.dbname)).into());
+    }
+    for queue in &queues {
+        ensure_workable(queue, handler, setup.settings.keep)?;
+    }
+    for batch in queues.chunks(queue::BATCH) {
+        let relations: Vec<String> = batch.iter().map(|queue| queue.profile().relation()).collect();
+        let checks = relations.iter().map(|relation| session.ensure_trusted(Used::Written(relation)));
+        join_all(checks).await.into_iter().collect::<Result<(), _>>()?;
+    }
+    let mut reviews = Vec::new();
+    for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
+        let no_file = if handler.runs_command() { row_file::create().err() } else { None };
+        *queue = queue.sending_rows(SentRows {
+            claimed: handler.runs_command() && no_file.is_none(),
+            before: is_trial,
+        });
+        let Some(mut review) = queue.review_work(session).await? else { continue };
+        if let Some(why) = review.refusal {
+            return Err(WorkerError::UnfitQueue(review.queue, why));
+        }
+        if let Some(error) = no_file {
+            review.warnings.push(clean(&format!(
+                "The command doesn't get the whole row: {error}. Set TMPDIR to a folder for it."
+            )));
+        } else if handler.runs_command() {
+            review.gives += &format!(", and the whole row as JSON in the file ${}", row_file::VARIABLE);
+        } else {
+            review.gives.clear();
+        }
+        if !handler.types().is_empty() {
+            review.takes += &clean(&format!("; only of type {}", handler.types().join(", ")));
+        }
+        review.order += &format!("; {} at a time", setup.settings.concurrency);
+        if setup.settings.keep.is_some() {
+            review.writes += "; done jobs get deleted, because keep is set";
+        }
+        review.notes.extend(queue.work_caveats());
+        reviews.push(review);
+    }
+    Ok(Opened { queues, reviews })
+}
+
+/// Says what the worker is about to do on this many queues.
+pub(super) fn announce(reviews: &[WorkReview], queues: usize, sink: &dyn Sink) {
+    let say = |warn: bool, text: String| sink.emit(Event::Note(Note { warn, text }));
+    if reviews.len() < queues {
+        say(false, WorkReview::OF_OWN_QUEUE.to_owned());
+    }
+    for review in reviews {
+        let queue = &review.queue;
+        for (label, text) in review.terms() {
+            say(false, format!("{queue}: {label:<9}  {text}"));
+        }
+        for warning in &review.warnings {
+            say(true, format!("{queue}: warning: {warning}"));
+        }
+        for note in review.unchecked.iter().chain(&review.notes) {
+            say(false, format!("{queue}: {note}"));
+        }
+    }
+    if !reviews.is_empty() {
+        say(false, WorkReview::UNKNOWN_RULES.to_owned());
+    }
+}
+
+/// Chooses among queues that nobody has named. Tables without `fencing` are served only if there are no others, so that
+/// saving a profile to watch one doesn't hand its jobs to a command that's meant for another queue.
+fn keep_default_queues(queues: &mut Vec<Queue>) {
+    if queues.iter().any(|queue| queue.profile().has_lease()) {
+        queues.retain(|queue| queue.profile().has_lease());
+    } else if queues.iter().any(|queue| queue.work_refusal().is_none()) {
+        queues.retain(|queue| queue.work_refusal().is_none());
+    }
+}
+
+/// Opens the queues with these names, or all queues if there are no names.
+async fn open_queues(
+    session: &Session,
+    profiles: &[Profile],
+    names: &[String],
+    sink: &dyn Sink,
+) -> Result<Vec<Queue>, QueueError> {
+    if !names.is_empty() {
+        return queue::open_named(session, profiles, names).await;
+    }
+    let found = queue::find_within(session, profiles, &[], queue::Reach::Change).await?;
+    if let Some(text) = crate::model::describe_unlisted(found.listing.unlisted) {
+        sink.emit(Event::Note(Note { warn: true, text }));
+    }
+    Ok(found.queues)
+}
+
+/// Checks that this handler can work on a queue, and that finished jobs can be kept for as long as configured.
+fn ensure_workable(
+    queue: &Queue,
+    handler: &dyn AnyHandler,
+    keep: Option<Duration>,
+) -> Result<(), WorkerError> {
+    let name = queue.name().to_owned();
+    let profile = queue.work_profile();
+    let relation = profile.relation();
+    let why = if let Some(why) = queue.work_refusal() {
+        why
+    } else if queue.is_view() {
+        queue.why_read_only().unwrap_or_default()
+    } else if !queue.may_write() {
+        format!("this role may not update the table; ask for: grant update on {relation}")
+    } else if keep == Some(Duration::ZERO) && !queue.may_delete() {
+        format!(
+            "keep = \"0\" deletes finished jobs, but this role may not delete them; ask for: grant delete on {relation}"
+        )
+    } else if let Some(problem) =
+        keep.filter(|keep| !keep.is_zero()).and_then(|_| queue.retention_problem())
+    {
+        format!("cannot delete old jobs, because {problem}; correct the profile, or use keep = \"forever\"")
+    } else if !handler.types().is_empty() && profile.columns.job_type.is_none() {
+        "its profile has no column for job types; leave out --type, and types in the configuration"
+            .to_owned()
+    } else if handler.is_practice() && !queue.is_scratch() {
+        return Err(WorkerError::NotScratch(name));
+    } else {
+        return Ok(());
+    };
+    Err(WorkerError::UnfitQueue(name, why))
+}
