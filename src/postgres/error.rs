@@ -201,12 +201,6 @@ pub trait Fields {
     }
 }
 
-/// Reads a column by its name, as [`Fields::field`] does.
-pub(crate) fn named<'a, T: FromSql<'a>>(row: &'a Row, name: &str) -> Result<T, Error> {
-    let at = row.columns().iter().position(|column| column.name() == name);
-    row.field(at.ok_or_else(|| Error::Value(format!("the result has no column {name}")))?)
-}
-
 /// Text in any encoding. Sessions of other databases and SQL_ASCII tables may contain bytes that aren't UTF-8.
 struct LossyText(String);
 

@@ -34,7 +34,6 @@ pub use conninfo::{
 pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
 pub use error::Error;
 pub(crate) use error::column;
-pub(crate) use error::named;
 #[doc(hidden)]
 pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
 #[doc(hidden)]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use tokio_postgres::types::Type;
 
 use crate::model::JobState;
-use crate::postgres::{Error, Param, Session, named};
+use crate::postgres::{Error, Param, Session, column};
 use crate::queue::discover::recognize::sampled_rows;
 use crate::queue::profile::{Clock, Column, Kind, LayoutSql, Role, Transition, Update};
 use crate::text::{quote_ident, quote_literal};
@@ -184,10 +184,10 @@ async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<
     let mut all = Vec::new();
     for found in session.query(&sql, &params).await? {
         let mut row = Row::default();
-        for (column, value) in shape.columns.iter().zip(named::<Vec<Option<f64>>>(&found, "measures")?) {
+        for (column, value) in shape.columns.iter().zip(column::<Vec<Option<f64>>>(&found, "measures")?) {
             row.values.extend(value.map(|value| (column.name.clone(), value)));
         }
-        for (rule, rejects) in shape.rules.iter().zip(named::<Vec<bool>>(&found, "rejects")?) {
+        for (rule, rejects) in shape.rules.iter().zip(column::<Vec<bool>>(&found, "rejects")?) {
             if rejects {
                 row.rejected_by.push(rule.name.clone());
             }
