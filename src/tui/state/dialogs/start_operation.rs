@@ -18,7 +18,7 @@ pub fn fits_selected(app: &App, action: JobAction) -> bool {
         List::Causes => action == JobAction::Retry,
         List::Problems => app
             .problem_for(action)
-            .is_some_and(|row| matches!(row.summary.step, Step::Release | Step::Retry)),
+            .is_some_and(|row| matches!(row.summary.step, Step::Release | Step::Retry | Step::StartWorker)),
         List::Types => {
             let failed = app.selected_type().and_then(|line| line.jobs[3]);
             action == JobAction::Retry && failed.is_some_and(|jobs| jobs > 0)
