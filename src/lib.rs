@@ -45,3 +45,5 @@ pub use {postgres as pg, queue as ledger, queue::profile};
 #[cfg(doctest)]
 #[doc = include_str!("../docs/embedding.md")]
 struct Embedding;
+
+mod estimate;

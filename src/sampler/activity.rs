@@ -1,4 +1,4 @@
-//! Adds to each sample what the tables say about the last minutes. These reads follow the fast pass at their own, slower
+//! Reads what the tables say about the last minutes. These reads follow the fast pass at their own, slower
 //! pace, so that a command that looks once judges the same evidence as an open dashboard.
 
 use std::collections::HashMap;
@@ -8,14 +8,10 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
-use super::account::{Ends, correct_rates};
 use super::glimpses::{self, Glimpses};
-use super::other_states::{doubt_counts, forget_jobs};
-use super::pace::PaceWatch;
-use super::runs::RunWatch;
-use super::session_watch::SessionWatch;
 use super::{server_figures, standby};
 use crate::config::Sampling;
+use crate::estimate::{ExtraLeases, Followed};
 use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble, WorkerSessions};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Connected, Queue};
@@ -45,14 +41,10 @@ struct Watch {
     last: Activity,
     /// The counts at the last read and its time, unless jobs have come or waited since.
     still: Option<(StillCounts, Instant)>,
-    pace: PaceWatch,
-    ends: Ends,
-    runs: RunWatch,
     glimpses: Glimpses,
-    sessions: SessionWatch,
-    /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
-    rows: Option<u64>,
-    has_shrunk: bool,
+    /// These two are for the next sample.
+    extra_leases: Vec<ExtraLeases>,
+    connected: Option<Connected>,
 }
 
 /// What all queues of a batch share.
@@ -90,16 +82,22 @@ impl ActivityWatch {
         let Some(watch) = self.0.get_mut(queue.name()) else { return };
         let leases = queue.leases(session, glimpses::MAX_LEASES as i64).await;
         if let Some(at) = watch.glimpses.spend(leases.is_err()) {
-            watch.runs.add_glimpse(leases.unwrap_or_default(), at);
+            watch.extra_leases.push(ExtraLeases { at, leases: leases.unwrap_or_default() });
         }
     }
 
-    pub(super) async fn complete(
+    pub(super) fn plan_glimpses(&mut self, sample: &Sample) {
+        if let Some(watch) = self.0.get_mut(&sample.queue) {
+            watch.glimpses.plan(sample);
+        }
+    }
+
+    pub(super) async fn read(
         &mut self,
         context: Context<'_>,
         queues: &[Queue],
-        samples: &mut [Sample],
-    ) {
+        samples: &[Sample],
+    ) -> Vec<Followed> {
         let mut watches: Vec<Watch> =
             queues.iter().map(|queue| self.0.remove(queue.name()).unwrap_or_default()).collect();
         let now = Instant::now();
@@ -116,12 +114,12 @@ impl ActivityWatch {
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
         let has_survey = samples.iter().any(|sample| sample.survey.is_some());
-        let each = watches.iter_mut().zip(queues).zip(samples.iter_mut()).zip(&due);
+        let each = watches.iter_mut().zip(queues).zip(samples).zip(&due);
         let reads = join_all(each.map(|(((watch, queue), sample), is_due)| {
-            Box::pin(watch.complete(context, queue, sample, *is_due))
+            Box::pin(watch.observe(context, queue, sample, *is_due))
         }));
-        if due.contains(&true) {
-            let (_, took_ms) =
+        let all = if due.contains(&true) {
+            let (all, took_ms) =
                 server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
             let share = if has_survey { SHARE_BESIDE_SURVEY } else { SHARE };
             for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
@@ -131,27 +129,25 @@ impl ActivityWatch {
                 let pause = Duration::from_secs_f64(usual_ms / 1e3) * share;
                 watch.read_again_at = Some(now + pause.clamp(EVERY, AT_LEAST_EVERY));
             }
+            all
         } else {
-            reads.await;
-        }
+            reads.await
+        };
         self.0.extend(queues.iter().map(|queue| queue.name().to_owned()).zip(watches));
+        all
     }
 }
 
 impl Watch {
-    async fn complete(&mut self, context: Context<'_>, queue: &Queue, sample: &mut Sample, is_due: bool) {
-        sample.ways = queue.ways();
-        if queue.may_keep_rows() {
-            if let Some(&rows) = sample.counts.ready.exact_value() {
-                self.has_shrunk |= self.rows.replace(rows) > Some(rows);
-            }
-            if self.has_shrunk {
-                sample.ways.doubt = None;
-            }
-        }
-        sample.ways.limits =
-            context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
-        let at = sample.taken_at;
+    async fn observe(
+        &mut self,
+        context: Context<'_>,
+        queue: &Queue,
+        sample: &Sample,
+        is_due: bool,
+    ) -> Followed {
+        let mut ways = queue.ways();
+        ways.limits = context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
         let read = async {
             if is_due {
                 self.last = self.read(context, queue, sample).await;
@@ -166,27 +162,29 @@ impl Watch {
             queue.library_workers(context.session),
             Box::pin(queue.why_elsewhere(context.session))
         );
-        sample.library_workers = optional(workers, at);
-        sample.activity = Activity { turnover: sample.activity.turnover, ..self.last.clone() };
-        sample.activity.pace = Some(self.pace.update(sample));
-        sample.activity.are_leases_cut = are_leases_cut(sample, context.sampling);
-        self.runs.update(sample);
-        self.glimpses.plan(sample);
-        self.ends.update(sample);
-        correct_rates(sample, &self.ends);
-        self.add_ended_sessions(sample);
-        doubt_counts(sample, queue.doubtful_states());
-        count_blocked(sample);
-        match elsewhere.map_err(|e| e.trouble()) {
-            Ok(None) | Err(Trouble::Missing) => {}
-            Ok(Some(why)) => forget_jobs(sample, &Trouble::Skipped(why)),
-            Err(why) => forget_jobs(sample, &why),
+        Followed {
+            ways,
+            activity: Activity {
+                are_leases_cut: are_leases_cut(sample, context.sampling),
+                ..self.last.clone()
+            },
+            library_workers: optional(workers, sample.taken_at),
+            connected: self.connected.take(),
+            extra_leases: std::mem::take(&mut self.extra_leases),
+            doubtful_states: queue.doubtful_states().to_vec(),
+            elsewhere: match elsewhere.map_err(|e| e.trouble()) {
+                Ok(None) | Err(Trouble::Missing) => None,
+                Ok(Some(why)) => Some(Trouble::Skipped(why)),
+                Err(why) => Some(why),
+            },
+            may_keep_rows: queue.may_keep_rows(),
         }
     }
 
     async fn read(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
         let Context { session, sampling, .. } = context;
         let (at, counts) = (sample.taken_at, &sample.counts);
+        let is_foreign = queue.ways().is_foreign;
         let plan = match why_not_now(sample) {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
@@ -194,7 +192,7 @@ impl Watch {
         let plan = match plan {
             Ok(plan) => plan,
             // Other sessions can be read, however slow the table is.
-            Err(why @ Trouble::Skipped(_)) if sample.ways.is_foreign && !context.is_standby => {
+            Err(why @ Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
                 let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
                 return Activity { attempts: Reading::unknown(why), sessions, ..Activity::default() };
             }
@@ -206,7 +204,7 @@ impl Watch {
         let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
         let oldest = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
         let has_arrivals = sample.flow.arrived.current().is_some_and(|rate| *rate > 0.0);
-        let needs_sessions = sample.ways.is_foreign
+        let needs_sessions = is_foreign
             && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
         let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
         let (other_states, attempts, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
@@ -253,17 +251,9 @@ impl Watch {
         at: DateTime<Utc>,
     ) -> Reading<WorkerSessions> {
         if let Ok(Some(connected)) = &answer {
-            self.sessions.add(connected, at);
+            self.connected = Some(connected.clone());
         }
         optional(answer.map(|connected| Some(connected?.counts)), at)
-    }
-
-    fn add_ended_sessions(&mut self, sample: &mut Sample) {
-        let activity = &mut sample.activity;
-        let ended = self.sessions.ended_with(activity.pace.as_ref().and_then(|pace| pace.last_progress));
-        if let (Some(sessions), Some(at)) = (activity.sessions.current(), activity.sessions.at()) {
-            activity.sessions = Reading::exact(WorkerSessions { ended, ..*sessions }, at);
-        }
     }
 
     async fn plan(&mut self, session: &Session, queue: &Queue) -> Result<ActivityPlan, Error> {
@@ -332,15 +322,4 @@ fn why_not_now(sample: &Sample) -> Option<Trouble> {
         return Some(Trouble::Skipped("not read while dead rows slow down reading".to_owned()));
     }
     sample.counts.ready.trouble().filter(|why| !why.is_unasked()).cloned()
-}
-
-/// Counts the ready jobs that wait for another job as blocked, in a library that has no state for them.
-fn count_blocked(sample: &mut Sample) {
-    let Some(held) = sample.activity.held_back.current() else { return };
-    let jobs: u64 = held.blocked.iter().filter(|group| group.are_ready).map(|group| group.jobs).sum();
-    if jobs > 0 {
-        let jobs = jobs + sample.counts.blocked.as_ref().and_then(Reading::current).unwrap_or(&0);
-        let count = if held.more { Reading::at_least } else { Reading::exact };
-        sample.counts.blocked = Some(count(jobs, sample.taken_at));
-    }
 }

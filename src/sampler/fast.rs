@@ -8,48 +8,37 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
-use super::account::{Balance, JobCounts};
 use super::ask_queue::{EmptyStates, JobAnswers, OtherAnswers, QueueAnswers, QueueQuestions, ask_queue};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
 use super::job_figures::JobFigures;
-use super::leases::{MissingWorkers, group_by_holder};
-use super::long_lists::{KnownLists, Lists, LongLists};
+use super::long_lists::{KnownLists, LeaseList, Lists, LongLists};
 use super::low_mark::{Found, LowMark};
-use super::rates::WorkerHistory;
 use super::reading::{only_if, reading};
-use super::runs::mark_overtaken;
-use super::server_figures::{self, Clock};
+use super::server_figures;
 use super::standby;
 use super::survey::{Survey, SurveyPass, Surveys};
 use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
+use crate::estimate::{Counted, Estimator};
 use crate::model::{
-    Cost, Counts, Evidence, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
-    WorkerRow,
+    Cost, Evidence, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{HistoryPoint, HistoryWatch, Queue};
 
 #[derive(Default)]
 pub(super) struct History {
-    workers: WorkerHistory,
-    missing: MissingWorkers,
-    balance: Balance,
+    pub(super) estimator: Estimator,
     pub(super) last: Option<Sample>,
     low_mark: LowMark,
     long_lists: LongLists,
     survey: Survey,
-    /// For each pass in the last [`IDLE_PERIOD`], whether jobs were waiting although none was running.
-    idle_waits: VecDeque<(DateTime<Utc>, bool)>,
     usage: VecDeque<(DateTime<Utc>, f64)>,
 }
 
 const USAGE_GROWTH_PERIOD: TimeDelta = TimeDelta::seconds(30);
-const IDLE_PERIOD: TimeDelta = TimeDelta::seconds(15);
-/// A worker that receives its wake-ups claims a job within this many seconds.
-const CLAIMED_WITHIN: f64 = 0.3;
 /// Limit for counts while dead rows slow down reading.
 const SLOW_CAP: i64 = 1_000;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
@@ -193,7 +182,7 @@ pub(super) async fn run_pass(
         }
         let is_rewound = change.queues.contains(&i);
         if is_rewound {
-            history.balance.clear();
+            history.estimator.forget_counts();
             history.low_mark = LowMark::default();
             history.survey = Survey::default();
         }
@@ -211,16 +200,10 @@ pub(super) async fn run_pass(
         };
         Box::pin(history.survey.complete(of_survey, &opened[i], &mut figures)).await;
         cost.pass_ms += figures.survey_ms;
-        let last_id = answers.others.arrived.as_ref().ok().copied().flatten();
         let mut sample = build_sample(queue, history, figures, answers.others, &server, i);
-        if let Some(last_id) = last_id
-            && !queue.arrivals_lag()
-        {
-            mark_overtaken(&mut sample, last_id);
-        }
         if is_rewound {
             // This pass may have counted the jobs just before the change.
-            history.balance.clear();
+            history.estimator.forget_counts();
         }
         sample.pass = number;
         sample.cost = cost;
@@ -282,21 +265,6 @@ fn measure_growth(history: &mut History, usage: &Reading<f64>, now: DateTime<Utc
         }
         None => Reading::default(),
     }
-}
-
-/// Share of recent passes with jobs due but none running. Reveals missed wake-ups, even if workers don't report.
-fn measure_idle_waits(history: &mut History, sample: &Sample) -> Reading<f64> {
-    let (now, waits) = (sample.taken_at, &mut history.idle_waits);
-    let (Some(oldest), Some(running)) =
-        (sample.vitals.oldest_ready.current(), sample.counts.running.current())
-    else {
-        return Reading::default();
-    };
-    waits.push_back((now, *running == 0 && oldest.is_some_and(|oldest| oldest >= CLAIMED_WITHIN)));
-    while waits.front().is_some_and(|(at, _)| now - *at > IDLE_PERIOD) {
-        waits.pop_front();
-    }
-    Reading::exact(waits.iter().filter(|(_, waited)| *waited).count() as f64 / waits.len() as f64, now)
 }
 
 fn collect_evidence(
@@ -367,15 +335,6 @@ fn move_mark(
     history.low_mark.update(!queue.skips_jobs(), &found, limit);
 }
 
-fn build_job_counts(arrived: Result<Option<i64>, Error>, counts: &Counts, clock: Clock) -> JobCounts {
-    let arrived = match arrived {
-        // Arrivals come from the id's sequence, which a standby sees only in steps of 32.
-        Ok(_) if clock.in_recovery => Err(standby::only_primary_knows()),
-        other => other.map_err(|e| e.trouble()),
-    };
-    JobCounts::new(clock.now, arrived, counts)
-}
-
 fn build_sample(
     queue: &Queue,
     history: &mut History,
@@ -393,39 +352,38 @@ fn build_sample(
     let counts = figures.counts_or_last(&last.counts);
     // the workers' sessions are on the primary
     let backends = server.backends.value().map(Vec::as_slice).filter(|_| !clock.in_recovery);
-    let workers = reading(answers.workers.map(|rows| complete_workers(history, rows, backends)), now);
-    let rows: &[WorkerRow] = workers.current().map_or(&[], Vec::as_slice);
-    let reported = history.workers.update(rows, now);
-    let job_counts = build_job_counts(answers.arrived, &counts, clock);
-    let entry = history.balance.add(job_counts, queue.arrivals_lag(), &reported);
-    let mut flow = entry.flow;
-    if let Some(done) = figures.done.filter(|_| !flow.done.is_current()) {
-        flow.done = done;
-    }
-    let leases = figures.leases.map(|list| list.leases().to_vec());
-    let holders = figures.leases.map(|list| group_by_holder(list, rows, backends.unwrap_or(&[]), now));
-    let mut sample = Sample {
-        queue: queue.name().to_owned(),
-        pass: 0,
-        taken_at: now,
+    let read = Sample {
         counts,
         pauses: figures.pauses,
         next_scheduled: figures.next.or_last(&last.next_scheduled),
-        vitals: build_vitals(figures.oldest, server, &workers, &reported.window, &last, now),
-        // No `or_last` here: the previous rate describes a different interval.
-        flow,
-        leases: leases.or_last(&last.leases),
-        holders: holders.or_last(&last.holders),
-        workers: workers.or_last(&last.workers),
+        vitals: Vitals {
+            oldest_ready: figures.oldest.or_last(&last.vitals.oldest_ready),
+            queue_usage: server.usage.clone().or_last(&last.vitals.queue_usage),
+            ..Vitals::default()
+        },
+        leases: figures.leases.map(|list| list.leases().to_vec()),
+        workers: reading(answers.workers, now),
         sessions: server.sessions.clone().or_last(&last.sessions),
         notify_lock: server.lock.clone().or_last(&last.notify_lock),
         connections: server.connections.map(|(connections, _, _)| *connections).or_last(&last.connections),
-        clients: crate::model::Clients::default(),
         evidence,
         survey: figures.survey,
-        ..Sample::default()
+        ..Sample::empty(queue.name(), now)
     };
-    sample.activity.turnover = entry.turnover;
+    let counted = Counted {
+        figures: read,
+        holders: match figures.leases.value() {
+            Some(LeaseList::Summary(summary)) => Some(summary.holders.clone()),
+            _ => None,
+        },
+        arrived: answers.arrived.map_err(|e| e.trouble()),
+        arrivals_lag: queue.arrivals_lag(),
+        surveyed_done: figures.done,
+        backends: backends.unwrap_or_default(),
+        has_all_backends: backends.is_some_and(|all| all.len() < server_figures::MAX_BACKENDS),
+        is_standby: clock.in_recovery,
+    };
+    let mut sample = history.estimator.count(counted, &last);
     // The first pass asks before it knows whether any job waits.
     if !sample.evidence.locked_rows.is_current()
         && sample.counts.ready.is_current()
@@ -433,52 +391,10 @@ fn build_sample(
     {
         sample.evidence.locked_rows = locks_not_asked();
     }
-    sample.evidence.idle_waits = measure_idle_waits(history, &sample);
     if clock.in_recovery {
         standby::clear_unknown_in_sample(&mut sample);
     }
     sample
-}
-
-/// Fills in `connected` and `idle_s`, which workers don't report themselves.
-fn complete_workers(
-    history: &mut History,
-    mut rows: Vec<WorkerRow>,
-    backends: Option<&[(String, i32)]>,
-) -> Vec<WorkerRow> {
-    if let Some(backends) = backends.filter(|all| all.len() < server_figures::MAX_BACKENDS) {
-        history.missing.update(&mut rows, backends);
-    }
-    for row in &mut rows {
-        row.idle_s = history.workers.idle_s(&row.name);
-    }
-    rows
-}
-
-fn build_vitals(
-    oldest_ready: Reading<Option<f64>>,
-    server: &ServerAnswers,
-    workers: &Reading<Vec<WorkerRow>>,
-    window: &crate::model::Counters,
-    last: &Sample,
-    now: DateTime<Utc>,
-) -> Vitals {
-    let alive = workers.map(|rows| rows.iter().filter(|w| w.is_alive(now)).cloned().collect::<Vec<_>>());
-    let largest = |f: fn(&WorkerRow) -> Option<f64>| {
-        alive.map(|rows| rows.iter().filter_map(f).max_by(f64::total_cmp))
-    };
-    let last = &last.vitals;
-    Vitals {
-        oldest_ready: oldest_ready.or_last(&last.oldest_ready),
-        queue_usage: server.usage.clone().or_last(&last.queue_usage),
-        // `ClientWatch` fills in these two.
-        claim_success: Reading::default(),
-        claim_errors: Reading::default(),
-        claim_p99_ms: largest(|w| w.claim.p99).or_last(&last.claim_p99_ms),
-        recovery_p95: largest(|w| w.recovery.p95.map(|ms| ms / 1000.0)).or_last(&last.recovery_p95),
-        reconnects: alive.map(|rows| rows.iter().map(|w| w.reconnects).sum()).or_last(&last.reconnects),
-        fallback_share: alive.map(|_| window.fallback_share()).or_last(&last.fallback_share),
-    }
 }
 
 #[cfg(test)]

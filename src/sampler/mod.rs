@@ -1,6 +1,5 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
-mod account;
 mod activity;
 mod ask_queue;
 mod ask_server;
@@ -13,23 +12,17 @@ mod fleet;
 mod glimpses;
 mod job_figures;
 mod known;
-mod leases;
 mod locks;
 mod long_lists;
 mod looking_back;
 mod low_mark;
 mod opened;
-mod other_states;
-mod pace;
 mod passes;
 mod queue_changes;
-mod rates;
 mod reading;
 mod run;
 mod runner;
-mod runs;
 pub(crate) mod server_figures;
-mod session_watch;
 mod setup;
 mod slow;
 mod standby;

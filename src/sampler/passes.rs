@@ -72,7 +72,11 @@ impl Passes {
         let context =
             Context { session, sampling, limits, is_standby, is_one_of_many, is_unseen: extent.is_unseen };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.census.surveys.queue(queue)).collect();
-        Box::pin(self.activity.complete(context, &queues, &mut samples)).await;
+        let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
+        for (sample, followed) in samples.iter_mut().zip(followed) {
+            self.histories.entry(sample.queue.clone()).or_default().estimator.follow(sample, followed);
+            self.activity.plan_glimpses(sample);
+        }
         note_dead_holders(&mut self.histories, &samples, thresholds);
         for sample in &mut samples {
             sample.evidence.read_only = known.is_read_only(sample.taken_at);

@@ -96,7 +96,7 @@ impl LaggingCounter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sampler::account::job_counts::counts;
+    use crate::estimate::account::job_counts::counts;
 
     /// The corrected counts for samples of (second, inserts, unfinished jobs).
     fn corrected(samples: &[(i64, i64, i64)]) -> Vec<i64> {

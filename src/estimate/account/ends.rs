@@ -26,7 +26,7 @@ const USUAL_RUNS: f64 = 10.0;
 const SHORTEST_PILE_S: f64 = 10.0;
 
 #[derive(Default)]
-pub(in crate::sampler) struct Ends {
+pub(in crate::estimate) struct Ends {
     before: Option<Stock>,
     /// The last minutes, oldest first.
     steps: VecDeque<Step>,
@@ -114,7 +114,7 @@ pub(super) fn logged_failures(sample: &Sample) -> Option<f64> {
 
 impl Ends {
     /// Takes the sample's turnover, and adds what was seen to end.
-    pub(in crate::sampler) fn update(&mut self, sample: &mut Sample) {
+    pub(in crate::estimate) fn update(&mut self, sample: &mut Sample) {
         let turnover = sample.activity.turnover.take();
         // pgwake's own workers report how their attempts end.
         if sample.ways.is_foreign {

@@ -9,7 +9,7 @@ pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
 
 /// The figures of one pass. A sum is `None` unless its counts are exact.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::sampler) struct JobCounts {
+pub(in crate::estimate) struct JobCounts {
     pub at: DateTime<Utc>,
     pub arrived: Result<Option<i64>, Trouble>,
     /// Jobs that are neither done nor failed.
@@ -21,7 +21,7 @@ pub(in crate::sampler) struct JobCounts {
 }
 
 impl JobCounts {
-    pub(in crate::sampler) fn new(
+    pub(in crate::estimate) fn new(
         at: DateTime<Utc>,
         arrived: Result<Option<i64>, Trouble>,
         counts: &Counts,

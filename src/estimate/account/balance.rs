@@ -4,11 +4,11 @@
 
 use super::job_counts::{DONE_WINDOW, JobCounts, needs_second_sample};
 use super::lagging_counter::LaggingCounter;
+use crate::estimate::rates::WorkerRates;
 use crate::model::{Flow, Reading, Trouble, Turnover};
-use crate::sampler::rates::WorkerRates;
 
 #[derive(Default)]
-pub(in crate::sampler) struct Balance {
+pub(in crate::estimate) struct Balance {
     /// The passes within [`DONE_WINDOW`], oldest first.
     earlier: Vec<JobCounts>,
     inserts: LaggingCounter,
@@ -17,18 +17,18 @@ pub(in crate::sampler) struct Balance {
 }
 
 /// What one pass adds to the account.
-pub(in crate::sampler) struct Entry {
+pub(in crate::estimate) struct Entry {
     pub flow: Flow,
     pub turnover: Option<Turnover>,
 }
 
 impl Balance {
     /// The next pass can't be compared with the earlier ones.
-    pub(in crate::sampler) fn clear(&mut self) {
+    pub(in crate::estimate) fn clear(&mut self) {
         self.earlier.clear();
     }
 
-    pub(in crate::sampler) fn add(
+    pub(in crate::estimate) fn add(
         &mut self,
         mut now: JobCounts,
         arrivals_lag: bool,
@@ -110,7 +110,7 @@ impl Balance {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sampler::account::job_counts::counts;
+    use crate::estimate::account::job_counts::counts;
 
     fn flow(passes: &[JobCounts], reported: &WorkerRates) -> Flow {
         let mut balance = Balance::default();

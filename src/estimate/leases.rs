@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 
-use super::long_lists::LeaseList;
 use crate::model::{Holder, Lease, WorkerRow};
 
 /// Workers whose session was missing in the last pass.
@@ -31,15 +30,13 @@ impl MissingWorkers {
 
 /// Groups leases by holder. Sorts holders with expired leases first, then by name, so that screen rows don't jump.
 pub(super) fn group_by_holder(
-    list: &LeaseList,
+    leases: &[Lease],
+    summed: Option<Vec<Holder>>,
     workers: &[WorkerRow],
     backends: &[(String, i32)],
     now: DateTime<Utc>,
 ) -> Vec<Holder> {
-    let mut holders = match list {
-        LeaseList::Whole(leases) => sum_up(leases, now),
-        LeaseList::Summary(summary) => summary.holders.clone(),
-    };
+    let mut holders = summed.unwrap_or_else(|| sum_up(leases, now));
     let heartbeats: BTreeMap<&str, _> = workers.iter().map(|w| (w.name.as_str(), w.seen_at)).collect();
     for holder in &mut holders {
         holder.heartbeat = heartbeats.get(holder.name.as_str()).copied();
@@ -100,7 +97,7 @@ mod tests {
     fn holders_with_expired_leases_come_first_and_count_them_apart() {
         let leases = [lease("1", "alive", 100), lease("2", "dead", 5), lease("3", "dead", 100)];
         let backends = vec![("pgwake/work alive".to_owned(), 42)];
-        let h = group_by_holder(&LeaseList::Whole(leases.into()), &[], &backends, at(10));
+        let h = group_by_holder(&leases, None, &[], &backends, at(10));
         assert_eq!(
             h.iter().map(|h| (h.name.as_str(), h.held, h.expired)).collect::<Vec<_>>(),
             [("dead", 2, 1), ("alive", 1, 0)]

@@ -8,7 +8,7 @@ const MANY_RETRIES: f64 = 0.15;
 /// Seconds in which a wave of retries shows first.
 const ONSET_S: f64 = 0.5;
 
-pub(in crate::sampler) fn correct_rates(sample: &mut Sample, ends: &Ends) {
+pub(in crate::estimate) fn correct_rates(sample: &mut Sample, ends: &Ends) {
     let span = ends.sum(Attempts::RATE_SPAN_S);
     if sample.ways.retry_adds_row {
         leave_out_retries(sample, span, ends.sum(ONSET_S));

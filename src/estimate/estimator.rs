@@ -1,0 +1,147 @@
+//! Turns the observations of one queue into its samples.
+
+use super::account::{Balance, Ends, JobCounts, correct_rates};
+use super::idle_waits::IdleWaits;
+use super::leases::{MissingWorkers, group_by_holder};
+use super::observation::{Counted, Followed};
+use super::other_states::{doubt_counts, forget_jobs};
+use super::pace::PaceWatch;
+use super::rates::WorkerHistory;
+use super::runs::{RunWatch, mark_overtaken};
+use super::session_watch::SessionWatch;
+use crate::model::{Activity, Counters, Reading, Sample, Trouble, Vitals, WorkerRow};
+
+#[derive(Default)]
+pub(crate) struct Estimator {
+    workers: WorkerHistory,
+    missing: MissingWorkers,
+    balance: Balance,
+    idle_waits: IdleWaits,
+    pace: PaceWatch,
+    ends: Ends,
+    runs: RunWatch,
+    sessions: SessionWatch,
+    /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
+    rows: Option<u64>,
+    has_shrunk: bool,
+}
+
+impl Estimator {
+    /// The table has gone back in time, so the next counts can't be compared with earlier ones.
+    pub(crate) fn forget_counts(&mut self) {
+        self.balance.clear();
+    }
+
+    /// Makes a sample of the first round. A figure that wasn't read keeps its value of the `last` one.
+    pub(crate) fn count(&mut self, read: Counted<'_>, last: &Sample) -> Sample {
+        let mut sample = read.figures;
+        let now = sample.taken_at;
+        if let Some(rows) = sample.workers.current_mut() {
+            if read.has_all_backends {
+                self.missing.update(rows, read.backends);
+            }
+            for row in rows {
+                row.idle_s = self.workers.idle_s(&row.name);
+            }
+        }
+        let rows: &[WorkerRow] = sample.workers.current().map_or(&[], Vec::as_slice);
+        let reported = self.workers.update(rows, now);
+        let holders =
+            sample.leases.map(|leases| group_by_holder(leases, read.holders, rows, read.backends, now));
+        sample.vitals = with_reports(&sample, &reported.window, &last.vitals);
+        sample.holders = holders.or_last(&last.holders);
+        sample.leases = sample.leases.or_last(&last.leases);
+        sample.workers = sample.workers.or_last(&last.workers);
+        sample.evidence.idle_waits = self.idle_waits.update(&sample);
+        if let Ok(Some(last_id)) = read.arrived
+            && !read.arrivals_lag
+        {
+            mark_overtaken(&mut sample, last_id);
+        }
+
+        let arrived = match read.arrived {
+            // A standby sees a sequence only in steps of 32, and counts no inserts.
+            Ok(_) if read.is_standby => Err(Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned())),
+            other => other,
+        };
+        let entry =
+            self.balance.add(JobCounts::new(now, arrived, &sample.counts), read.arrivals_lag, &reported);
+        // The last rates don't stand in for missing ones, because they describe another interval.
+        sample.flow = entry.flow;
+        if let Some(done) = read.surveyed_done
+            && !sample.flow.done.is_current()
+        {
+            sample.flow.done = done;
+        }
+        sample.activity.turnover = entry.turnover;
+        sample
+    }
+
+    /// Completes a sample of [`Estimator::count`] with the second round.
+    pub(crate) fn follow(&mut self, sample: &mut Sample, read: Followed) {
+        sample.ways = read.ways;
+        sample.library_workers = read.library_workers;
+        sample.activity = Activity { turnover: sample.activity.turnover, ..read.activity };
+        if read.may_keep_rows {
+            self.settle_doubt(sample);
+        }
+        let pace = self.pace.update(sample);
+        if let Some(connected) = &read.connected {
+            self.sessions.add(connected, sample.taken_at);
+        }
+        let ended = self.sessions.ended_with(pace.last_progress);
+        if let Some(sessions) = sample.activity.sessions.current_mut() {
+            sessions.ended = ended;
+        }
+        sample.activity.pace = Some(pace);
+        for extra in read.extra_leases {
+            self.runs.add_glimpse(extra.leases, extra.at);
+        }
+        self.runs.update(sample);
+        self.ends.update(sample);
+        correct_rates(sample, &self.ends);
+        doubt_counts(sample, &read.doubtful_states);
+        count_blocked(sample);
+        if let Some(why) = &read.elsewhere {
+            forget_jobs(sample, why);
+        }
+    }
+
+    /// A table whose rows get deleted is no log.
+    fn settle_doubt(&mut self, sample: &mut Sample) {
+        if let Some(&rows) = sample.counts.ready.exact_value() {
+            self.has_shrunk |= self.rows.replace(rows) > Some(rows);
+        }
+        if self.has_shrunk {
+            sample.ways.doubt = None;
+        }
+    }
+}
+
+/// Adds the figures that pgwake's own workers report.
+fn with_reports(sample: &Sample, window: &Counters, last: &Vitals) -> Vitals {
+    let alive = sample
+        .workers
+        .map(|rows| rows.iter().filter(|w| w.is_alive(sample.taken_at)).cloned().collect::<Vec<_>>());
+    let largest = |f: fn(&WorkerRow) -> Option<f64>| {
+        alive.map(|rows| rows.iter().filter_map(f).max_by(f64::total_cmp))
+    };
+    Vitals {
+        claim_p99_ms: largest(|w| w.claim.p99).or_last(&last.claim_p99_ms),
+        recovery_p95: largest(|w| w.recovery.p95.map(|ms| ms / 1000.0)).or_last(&last.recovery_p95),
+        reconnects: alive.map(|rows| rows.iter().map(|w| w.reconnects).sum()).or_last(&last.reconnects),
+        fallback_share: alive.map(|_| window.fallback_share()).or_last(&last.fallback_share),
+        ..sample.vitals.clone()
+    }
+}
+
+/// Counts the ready jobs that wait for another job as blocked, in a library that has no state for them.
+fn count_blocked(sample: &mut Sample) {
+    let Some(held) = sample.activity.held_back.current() else { return };
+    let jobs: u64 = held.blocked.iter().filter(|group| group.are_ready).map(|group| group.jobs).sum();
+    if jobs > 0 {
+        let jobs = jobs + sample.counts.blocked.as_ref().and_then(Reading::current).unwrap_or(&0);
+        let count = if held.more { Reading::at_least } else { Reading::exact };
+        sample.counts.blocked = Some(count(jobs, sample.taken_at));
+    }
+}

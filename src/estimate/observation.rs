@@ -1,0 +1,47 @@
+//! What SQL returned for one queue. A pass reads in two rounds, because the counts decide what else is worth asking.
+
+use chrono::{DateTime, Utc};
+
+use crate::model::{Activity, Holder, JobState, Lease, LibraryWorker, Reading, Sample, Trouble, Ways};
+use crate::queue::Connected;
+
+/// The first round.
+pub(crate) struct Counted<'a> {
+    /// Only the figures that were read. It has no rates, and no holders.
+    pub figures: Sample,
+    /// The server's sums, if there are too many leases to list.
+    pub holders: Option<Vec<Holder>>,
+    /// The last value of the ids' sequence, or with `arrivals_lag` the server's count of inserts.
+    pub arrived: Result<Option<i64>, Trouble>,
+    pub arrivals_lag: bool,
+    /// Finished jobs per second, by the table's pages.
+    pub surveyed_done: Option<Reading<f64>>,
+    /// The application and pid of other sessions.
+    pub backends: &'a [(String, i32)],
+    pub has_all_backends: bool,
+    pub is_standby: bool,
+}
+
+/// The second round.
+#[derive(Default)]
+pub(crate) struct Followed {
+    pub ways: Ways,
+    /// It's read less often, so this may be the same as last time.
+    pub activity: Activity,
+    pub library_workers: Reading<Vec<LibraryWorker>>,
+    /// If the sessions were read in this pass.
+    pub connected: Option<Connected>,
+    pub extra_leases: Vec<ExtraLeases>,
+    /// The states that rows with an unknown word may belong to.
+    pub doubtful_states: Vec<JobState>,
+    /// Why the jobs may be in other tables.
+    pub elsewhere: Option<Trouble>,
+    /// Whether the table is in doubt until a row is known to have been deleted.
+    pub may_keep_rows: bool,
+}
+
+/// Leases that were read between two passes.
+pub(crate) struct ExtraLeases {
+    pub at: DateTime<Utc>,
+    pub leases: Vec<Lease>,
+}
