@@ -1,59 +1,35 @@
 //! Is work getting done, and if not, why? Everything that judges figures is here, and none of it does I/O.
+//!
+//! `state` and `leases` answer questions about a sample. Each of the `findings` is a `rule` that asks some. The `assessment` ranks
+//! them and sets the level. `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
 
-mod alerts;
-mod blind_spot;
-pub mod check;
-mod claimed;
-mod connections;
-mod culprit;
-mod facts;
-mod failed_jobs;
-pub mod figures;
-mod finding;
+mod assessment;
 mod findings;
 pub(crate) mod fleet;
-pub(crate) mod fleet_check;
-pub(crate) mod fleet_pattern;
-mod fleet_servers;
-mod forecast;
-pub mod headline;
-mod health;
-mod limits;
-mod listeners;
-mod memo;
-mod onset;
-mod orphans;
-mod problem;
-mod problem_log;
-mod quantity;
-pub(crate) mod queue_row;
-mod range;
-mod run_count;
-pub mod runbook;
-mod second_run;
-pub mod series;
-pub(crate) mod sick;
-mod since;
-mod standstill;
-pub(crate) mod stuck;
-mod stuck_jobs;
-pub(crate) mod stuck_leases;
-mod summary;
+pub(crate) mod leases;
+mod rule;
+mod state;
+pub(crate) mod views;
 mod watch;
-pub mod why_job_waits;
 
-pub use alerts::{Change, Phase, QueueAlerts, State};
-pub(crate) use culprit::{Culprit, fits_pattern};
-pub use facts::Facts;
-pub use finding::{Finding, Judged, Level, Verdict};
+pub use assessment::alerts::{Change, Phase, QueueAlerts, State};
+pub use assessment::headline;
+pub(crate) use assessment::problem::{Problem, Stage};
 pub(crate) use findings::is_of_all_databases;
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 #[doc(hidden)]
-pub use fleet::{Fleet, FleetView};
-pub(crate) use problem::{Problem, Stage};
-pub use range::Range;
-pub use since::Since;
-pub(crate) use summary::{Step, StuckJobs};
+pub use fleet::members::{Fleet, FleetView};
+pub(crate) use rule::culprit::{Culprit, fits_pattern};
+pub use rule::figures;
+pub use rule::finding::{Finding, Judged, Level, Verdict};
+pub use rule::range::Range;
+pub use rule::since::Since;
+pub(crate) use rule::summary::{Step, StuckJobs};
+pub use state::facts::Facts;
+pub use state::series;
+pub use views::check;
+pub use views::runbook;
+pub use views::why_job_waits;
 pub use watch::{QueueWatch, Watch};
 pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 

@@ -6,7 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::config::Thresholds;
 use crate::diagnosis::Facts;
-use crate::diagnosis::stuck::{LeaseJudge, Standing};
+use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
 
 /// A type's runs are forgotten once none has ended for this time.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::old_keys::with_old_keys;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::headline::Diagnosis;
-use crate::diagnosis::stuck_leases::LeaseCounts;
+use crate::diagnosis::leases::counts::LeaseCounts;
 use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, State, Tracker};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Pause, Quality, Reading, Sample, ScanReason,

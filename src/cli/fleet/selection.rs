@@ -11,7 +11,7 @@ use super::FleetArgs;
 use crate::cli::options::settings;
 use crate::cli::{Connect, Failure, Options, print_warnings};
 use crate::config::{Settings, Target};
-use crate::diagnosis::fleet_pattern::GivenPattern;
+use crate::diagnosis::fleet::pattern::GivenPattern;
 use crate::model::{FleetEvent, FleetSink, Member, MemberKind, Outage, OutageKind};
 use crate::postgres::Conninfo;
 use crate::queue::profile::Profile;

@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 
 use super::selection::{Purpose, Selection};
 use crate::cli::print_err;
-use crate::diagnosis::fleet::Database;
+use crate::diagnosis::fleet::members::Database;
 use crate::diagnosis::{Fleet, FleetView};
 use crate::model::{FleetEvent, FleetSink};
 use crate::sampler::{FleetSetup, watch_fleet};

@@ -13,7 +13,7 @@ use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_sampler
 use crate::config::Sampling;
 use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
-use crate::diagnosis::{Level, Range, fleet_check};
+use crate::diagnosis::{Level, Range, fleet::check as fleet_check};
 use crate::model::describe_unlisted;
 use crate::sampler::Depth;
 use crate::text::parse_time;

@@ -1,7 +1,7 @@
 //! Work has stalled while the server refuses new connections, so workers probably can't connect.
 
 use super::{FINDINGS, Facts, Judged, Verdict, finding};
-use crate::diagnosis::connections::{describe_limit, reached_limits};
+use crate::diagnosis::rule::connections::{describe_limit, reached_limits};
 use crate::model::LimitOf;
 
 finding! {

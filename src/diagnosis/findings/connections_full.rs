@@ -1,7 +1,7 @@
 //! The server has no connection left for ordinary roles.
 
 use super::{Facts, Judged, finding};
-use crate::diagnosis::connections::{describe_limit, reached_limits};
+use crate::diagnosis::rule::connections::{describe_limit, reached_limits};
 use crate::model::LimitOf;
 
 finding! {

@@ -1,9 +1,9 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::failed_jobs;
-use crate::diagnosis::series::TREND_SPAN;
-use crate::diagnosis::summary::Summary;
+use crate::diagnosis::rule::failed_jobs;
+use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::state::series::TREND_SPAN;
 use crate::model::{Attempts, FailingSpell, Outcomes, SeenEnds};
 use crate::text::{age, count, counted, rate};
 

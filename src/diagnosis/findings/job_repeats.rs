@@ -1,7 +1,7 @@
 //! A job is started again and again, and never ends.
 
 use super::{Culprit, Facts, Judged, Verdict, finding};
-use crate::diagnosis::second_run;
+use crate::diagnosis::leases::second_run;
 use crate::model::Repeater;
 use crate::text::{count, counted};
 

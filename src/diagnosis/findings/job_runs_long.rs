@@ -1,8 +1,8 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::stuck::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
-use crate::diagnosis::stuck_jobs;
+use crate::diagnosis::leases::rows as stuck_jobs;
+use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::model::Lease;
 use crate::text::{age, counted};
 

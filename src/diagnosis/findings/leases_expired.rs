@@ -1,7 +1,7 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::stuck_jobs;
+use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::model::Rescuer;
 use crate::text::{ago, counted};
 

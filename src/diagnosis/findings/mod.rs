@@ -36,11 +36,11 @@ pub(super) mod worker_gone;
 pub(super) mod worker_stuck;
 pub(super) mod workers_throttled;
 
-use super::culprit::Culprit;
-use super::facts::Facts;
-use super::figures;
-use super::finding::{Finding, Judged, Scope, Verdict, finding};
-use super::since::{Clues, Since};
+use crate::diagnosis::rule::culprit::Culprit;
+use crate::diagnosis::rule::figures;
+use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict, finding};
+use crate::diagnosis::rule::since::{Clues, Since};
+use crate::diagnosis::state::facts::Facts;
 pub use notify_lock::describe_notify_lock;
 
 /// All findings. Problems that stop the queue come before problems that slow it down.
@@ -137,8 +137,8 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
 mod tests {
     use super::*;
     use crate::config::Thresholds;
-    use crate::diagnosis::facts::Facts;
-    use crate::diagnosis::finding::Verdict;
+    use crate::diagnosis::rule::finding::Verdict;
+    use crate::diagnosis::state::facts::Facts;
     use crate::model::{Reading, Sample, Session, SessionMark};
     use chrono::{DateTime, Utc};
 

@@ -1,8 +1,8 @@
 //! Jobs are due, and nobody works on them.
 
 use super::{Clues, Culprit, Facts, Judged, Since, figures, finding};
-use crate::diagnosis::stuck_jobs::abandoned_jobs;
-use crate::diagnosis::summary::{Step, Summary};
+use crate::diagnosis::leases::rows::abandoned_jobs;
+use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::model::{LibraryWorker, Trouble};
 use crate::text::{age, ago, count, counted};
 

@@ -1,7 +1,7 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::summary::offer_to_end;
+use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::ago;
 

@@ -1,7 +1,7 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::summary::offer_to_end;
+use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::{TableLock, Trouble, locker_name, session_name};
 use crate::text::age;
 

@@ -1,7 +1,7 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::finding::StopsClaims;
+use crate::diagnosis::rule::finding::StopsClaims;
 use crate::model::{LibraryWorker, Quality, TypeCount};
 use crate::text::{age, counted};
 

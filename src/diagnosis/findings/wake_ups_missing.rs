@@ -1,7 +1,7 @@
 //! Workers are idle although jobs wait, or find most jobs without a wake-up.
 
 use super::{Facts, Judged, finding};
-use crate::diagnosis::summary::{Step, Summary};
+use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::model::{BudgetState, WorkerRow};
 use crate::text::{age, percent};
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::orphans::{Death, Held};
-use crate::diagnosis::stuck::LeaseJudge;
-use crate::diagnosis::stuck_jobs;
+use crate::diagnosis::leases::orphans::{Death, Held};
+use crate::diagnosis::leases::rows as stuck_jobs;
+use crate::diagnosis::leases::standing::LeaseJudge;
 use crate::model::Lease;
 use crate::text::counted;
 

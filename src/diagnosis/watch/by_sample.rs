@@ -7,12 +7,12 @@ use chrono::{DateTime, Utc};
 
 use super::Watch;
 use super::queue::QueueWatch;
-use crate::diagnosis::alerts::{Change, State};
-use crate::diagnosis::facts::Facts;
-use crate::diagnosis::finding::Finding;
-use crate::diagnosis::headline::{Diagnosis, Inputs, diagnose};
-use crate::diagnosis::problem::Problem;
-use crate::diagnosis::series::{Curve, Series};
+use crate::diagnosis::assessment::alerts::{Change, State};
+use crate::diagnosis::assessment::headline::{Diagnosis, Inputs, diagnose};
+use crate::diagnosis::assessment::problem::Problem;
+use crate::diagnosis::rule::finding::Finding;
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::series::{Curve, Series};
 use crate::model::{Backlog, Reading, Sample};
 
 impl Watch {

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::alerts::Change;
 use crate::config::Thresholds;
+use crate::diagnosis::assessment::alerts::Change;
 use crate::model::{
     Backlog, Event, LastHour, Link, LinkState, Listen, ListenState, QueueFacts, Sample, Server, Wake,
 };

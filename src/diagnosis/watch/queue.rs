@@ -9,12 +9,12 @@ use chrono::{DateTime, Utc};
 use super::reconnects::Reconnects;
 use super::totals::WorkerTotals;
 use crate::config::Thresholds;
-use crate::diagnosis::alerts::{Change, QueueAlerts};
-use crate::diagnosis::facts::Facts;
-use crate::diagnosis::headline::Inputs;
-use crate::diagnosis::memo::Memo;
-use crate::diagnosis::problem_log::ProblemLog;
-use crate::diagnosis::series::Series;
+use crate::diagnosis::assessment::alerts::{Change, QueueAlerts};
+use crate::diagnosis::assessment::headline::Inputs;
+use crate::diagnosis::assessment::problem_log::ProblemLog;
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::memo::Memo;
+use crate::diagnosis::state::series::Series;
 use crate::model::{Backlog, Holder, LinkState, Sample};
 
 /// How much of each series a fleet keeps.

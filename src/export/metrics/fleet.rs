@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::page::{Page, Source, add_database, add_unresolved_alerts};
 use crate::diagnosis::Fleet;
-use crate::diagnosis::fleet::Database;
+use crate::diagnosis::fleet::members::Database;
 use crate::model::MemberKind;
 
 pub(crate) fn render_fleet(fleet: &Fleet, mono: Duration) -> String {

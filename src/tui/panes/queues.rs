@@ -2,7 +2,7 @@
 
 use super::page::Page;
 use crate::config::keys::Action;
-use crate::diagnosis::queue_row::{QueueRow, RowKind};
+use crate::diagnosis::views::queue_row::{QueueRow, RowKind};
 use crate::model::OutageKind;
 use crate::tui::paint::{Piece, level_symbol};
 use crate::tui::widgets::rows::Rows;

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::diagnosis::Level;
-use crate::diagnosis::queue_row::{QueueRow, RowKind, count_levels};
+use crate::diagnosis::views::queue_row::{QueueRow, RowKind, count_levels};
 use crate::model::Reading;
 use crate::text::{age, rate, width};
 use crate::tui::paint::{self, Piece, level_symbol, shorten};

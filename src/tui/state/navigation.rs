@@ -9,7 +9,7 @@ use super::listing::table::Table;
 use super::{App, LIST_CHROME, Screen, arrange_lists, change_filter, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::find;
-use crate::diagnosis::queue_row::RowKind;
+use crate::diagnosis::views::queue_row::RowKind;
 use crate::model::{Intent, Now, Place};
 
 /// Moves the cursor to a row without scrolling, or opens the row if the cursor is there. `top` is the first visible row.

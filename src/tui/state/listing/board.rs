@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::lists::{List, arrange};
 use super::queue_lines::{Fold, QueueLine, keep_order, put_in_order};
 use crate::config::keys::Action;
-use crate::diagnosis::queue_row::{self, QueueRow};
+use crate::diagnosis::views::queue_row::{self, QueueRow};
 use crate::diagnosis::{FleetView, Level, Phase, is_server_wide};
 use crate::model::{Intent, Now};
 use crate::tui::state::setup::FleetPart;

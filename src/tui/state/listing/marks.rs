@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::sync::{Arc, Weak};
 
 use crate::diagnosis::Level;
-use crate::diagnosis::sick::Blamed;
-use crate::diagnosis::stuck_leases::StuckLeases;
+use crate::diagnosis::leases::counts::StuckLeases;
+use crate::diagnosis::views::blamed::Blamed;
 use crate::diagnosis::why_job_waits::is_growing;
 use crate::model::{Backlog, Cause, JobRow, JobState, Lease, LeaseDetail, Sample};
 use crate::tui::state::App;

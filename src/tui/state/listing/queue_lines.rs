@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 use super::selection::RowKey;
 use super::table::{Column, LABEL, Row, Value, fixed, growing};
 use crate::diagnosis::Level;
-use crate::diagnosis::queue_row::{QueueRow, RowKind, sum_up};
+use crate::diagnosis::views::queue_row::{QueueRow, RowKind, sum_up};
 use crate::model::Reading;
 
 /// Up to this many healthy queues keep their own lines.

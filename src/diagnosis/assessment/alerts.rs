@@ -1,0 +1,224 @@
+//! Alerts: findings that have lasted long enough to notify somebody. They end with hysteresis, so they don't flap.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use serde::{Deserialize, Serialize};
+
+use crate::diagnosis::findings::{FINDINGS, find, numbers_stale};
+use crate::diagnosis::rule::finding::{Finding, Verdict};
+use crate::diagnosis::state::facts::Facts;
+use crate::model::Trouble;
+
+/// Phase of an alert. Times are sample timestamps, from the server's clock.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    #[default]
+    Ok,
+    /// The condition is true, but hasn't lasted long enough to fire.
+    Pending {
+        since: DateTime<Utc>,
+    },
+    Firing {
+        since: DateTime<Utc>,
+    },
+}
+
+impl Phase {
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Ok => "ok",
+            Self::Pending { .. } => "pending",
+            Self::Firing { .. } => "firing",
+        }
+    }
+
+    pub fn is_firing(self) -> bool {
+        matches!(self, Self::Firing { .. })
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct State {
+    pub phase: Phase,
+    /// How long the condition has been observed as true (while pending) or as cleared (while firing), in seconds.
+    pub seen_s: f64,
+    /// Whether the previous sample counted towards `seen_s`. Only then is the time since that sample added.
+    counted: bool,
+}
+
+impl State {
+    /// Applies a sample's verdict. `dt` is the seconds since the previous sample, or zero after a gap. Returns
+    /// `Some(true)` if the alert just fired, `Some(false)` if it just ended.
+    fn step(
+        &mut self,
+        verdict: &Verdict,
+        at: DateTime<Utc>,
+        dt: f64,
+        fires_after_s: f64,
+        ends_after_s: f64,
+    ) -> Option<bool> {
+        let counted = std::mem::replace(&mut self.counted, false);
+        // After a switchover, this server is a standby, and the old primary's problem is over.
+        let is_over = verdict.why_unjudged() == Some(Trouble::ONLY_PRIMARY);
+        let verdict = if is_over { &Verdict::Good } else { verdict };
+        if verdict.why_unjudged().is_some() {
+            return None;
+        }
+        let is_firing = self.phase.is_firing();
+        let (sought, needed) =
+            if is_firing { (Verdict::Good, ends_after_s) } else { (Verdict::Bad, fires_after_s) };
+        if *verdict != sought {
+            *self = Self { phase: if is_firing { self.phase } else { Phase::Ok }, ..Self::default() };
+            return None;
+        }
+        self.counted = true;
+        self.seen_s += if counted { dt } else { 0.0 };
+        if self.phase == Phase::Ok {
+            self.phase = Phase::Pending { since: at };
+        }
+        (self.seen_s >= needed).then(|| {
+            let phase = if is_firing { Phase::Ok } else { Phase::Firing { since: at } };
+            *self = Self { phase, ..Self::default() };
+            !is_firing
+        })
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct QueueAlerts {
+    /// Indexed like [`FINDINGS`]. An alert without an entry is ok.
+    states: Vec<State>,
+    last: Option<DateTime<Utc>>,
+}
+
+/// An alert that fired or ended.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Change {
+    pub alert: &'static Finding,
+    /// Whether it fired. Otherwise it ended.
+    pub fired: bool,
+    /// Time of the sample, by the server's clock.
+    pub at: DateTime<Utc>,
+    pub figure: String,
+    /// The finding's title, or a weaker one that fits the evidence.
+    pub title: &'static str,
+}
+
+impl QueueAlerts {
+    /// Updates the states with the next sample. Returns the alerts that fired or ended.
+    pub fn observe(&mut self, facts: Facts<'_>) -> Vec<Change> {
+        let at = facts.sample.taken_at;
+        let since = self.last.map_or(0.0, |last| (at - last).as_seconds_f64());
+        let dt = if (0.0..=facts.longest_pause_s()).contains(&since) { since } else { 0.0 };
+        self.last = Some(at);
+        self.states.resize(FINDINGS.len(), State::default());
+        let mut changes = Vec::new();
+        for (alert, state) in FINDINGS.iter().zip(&mut self.states) {
+            let judged = alert.judge(facts);
+            let (fires, ends) = (alert.fires_after_s(facts), alert.ends_after_s(facts));
+            if let Some(fired) = state.step(&judged.verdict, at, dt, fires, ends) {
+                changes.push(Change {
+                    alert,
+                    fired,
+                    at,
+                    title: alert.title_for(&judged),
+                    figure: judged.figure,
+                });
+            }
+        }
+        changes
+    }
+
+    /// Fires the `numbers-stale` alert, once, when samples stop arriving. All other alerts need a new sample.
+    pub fn miss(&mut self, facts: Facts<'_>) -> Option<Change> {
+        let (place, alert) = find(numbers_stale::FINDING.name)?;
+        self.states.resize(FINDINGS.len(), State::default());
+        let judged = alert.judge(facts);
+        let at = facts.sample.taken_at + TimeDelta::milliseconds((facts.age_s * 1e3) as i64);
+        self.states.get_mut(place)?.step(&judged.verdict, at, 0.0, 0.0, f64::INFINITY)?;
+        Some(Change { alert, fired: true, at, title: alert.title, figure: judged.figure })
+    }
+
+    /// Every alert with its state, in the order of [`FINDINGS`].
+    pub fn all(&self) -> impl Iterator<Item = (&'static Finding, State)> + '_ {
+        FINDINGS.iter().enumerate().map(|(i, a)| (a, self.states.get(i).copied().unwrap_or_default()))
+    }
+
+    pub(in crate::diagnosis) fn phase_of(&self, finding: &Finding) -> Phase {
+        self.all().find(|(alert, _)| *alert == finding).map_or(Phase::Ok, |(_, state)| state.phase)
+    }
+
+    /// Firing alerts, the critical ones first.
+    pub fn firing(&self) -> Vec<&'static Finding> {
+        let mut firing: Vec<_> =
+            self.all().filter(|(_, s)| s.phase.is_firing()).map(|(alert, _)| alert).collect();
+        firing.sort_by_key(|a| std::cmp::Reverse(a.level));
+        firing
+    }
+
+    pub fn pending(&self) -> usize {
+        self.all().filter(|(_, s)| matches!(s.phase, Phase::Pending { .. })).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    const BAD: Verdict = Verdict::Bad;
+    const GOOD: Verdict = Verdict::Good;
+
+    fn unknown() -> Verdict {
+        Verdict::Unknown("timed out".into())
+    }
+
+    /// Takes (verdict, seconds since the previous sample) pairs. Returns the times at which the alert fires or ends.
+    fn run(samples: &[(Verdict, f64)], fires: f64, ends: f64) -> Vec<(f64, bool)> {
+        let (mut state, mut t, mut turns) = (State::default(), 0.0, Vec::new());
+        for (verdict, dt) in samples {
+            t += dt;
+            let at = DateTime::UNIX_EPOCH + TimeDelta::milliseconds((t * 1e3) as i64);
+            turns.extend(state.step(verdict, at, *dt, fires, ends).map(|fired| (t, fired)));
+        }
+        turns
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn it_fires_and_ends_only_after_its_time(
+            runs in prop::collection::vec((0usize..4, 1usize..12), 1..20), fires in 0.0f64..9.0, ends in 1.0f64..9.0,
+        ) {
+            let kinds = [BAD, GOOD, Verdict::Near, unknown()];
+            let list: Vec<_> = runs.into_iter().flat_map(|(k, n)| vec![(kinds[k].clone(), 1.0); n]).collect();
+            let mut before = (0.0, false);
+            for (t, fired) in run(&list, fires, ends) {
+                prop_assert!(fired != before.1, "it fires, then it ends");
+                prop_assert!(t - before.0 >= if fired { fires } else { ends }, "too soon: {t} after {before:?}");
+                before = (t, fired);
+            }
+        }
+    }
+
+    #[test]
+    fn a_figure_that_hovers_fires_once() {
+        let hovering: Vec<_> = (0..600).map(|i| (if i % 10 < 7 { BAD } else { GOOD }, 1.0)).collect();
+        assert_eq!(run(&hovering, 0.0, 15.0), [(1.0, true)]);
+    }
+
+    #[test]
+    fn unknown_neither_fires_nor_ends_it_and_a_gap_does_not_count() {
+        let mut list = vec![(BAD, 1.0), (BAD, 1.0)];
+        list.extend(vec![(unknown(), 1.0); 100]);
+        list.extend([(BAD, 1.0), (BAD, 0.0)]);
+        assert_eq!(run(&list, 3.0, 15.0), [], "1 of 3 seconds was seen");
+        list.push((BAD, 2.0));
+        list.extend(vec![(unknown(), 1.0); 100]);
+        assert_eq!(run(&list, 3.0, 15.0).len(), 1);
+        list.extend(vec![(GOOD, 1.0); 17]);
+        assert_eq!(run(&list, 3.0, 15.0).len(), 2);
+    }
+}

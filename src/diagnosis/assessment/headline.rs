@@ -1,0 +1,271 @@
+//! The verdict at the top of the screen: is work getting done, and if not, why?
+
+use std::time::Duration;
+
+use super::alerts::QueueAlerts;
+use super::health::{Answer, WAITS};
+use super::onset::{self, Watched};
+use crate::diagnosis::findings::FINDINGS;
+use crate::diagnosis::rule::culprit::Culprit;
+use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
+use crate::diagnosis::rule::since::Since;
+use crate::diagnosis::state::facts::{Facts, quantity};
+use crate::diagnosis::state::series::Series;
+use crate::model::{ErrorDetails, LinkState, Pause, Trouble};
+use crate::text::{age, ago, clean, rate};
+
+/// This many ready jobs are a backlog, however young they are.
+const BACKLOG: u64 = 100;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Inputs<'a> {
+    /// `None` before the first sample.
+    pub facts: Option<Facts<'a>>,
+    pub alerts: &'a QueueAlerts,
+    pub series: &'a Series,
+    pub link: &'a LinkState,
+    pub mono: Duration,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Diagnosis {
+    /// Name of the finding, or `disconnected`, `connecting`, `healthy`, `catching-up`, `recovering`, `waiting`,
+    /// `paused`, `unknown`.
+    pub name: &'static str,
+    pub level: Level,
+    pub headline: String,
+    pub detail: String,
+    /// When the problem began. `None` if there is none.
+    pub since: Option<Since>,
+}
+
+fn answer(
+    name: &'static str,
+    level: Level,
+    headline: impl Into<String>,
+    detail: impl Into<String>,
+) -> Diagnosis {
+    Diagnosis { name, level, headline: headline.into(), detail: detail.into(), since: None }
+}
+
+/// Reports the most serious problem or, if there is none, how well work is getting done.
+pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
+    diagnose_among(e, |_| true)
+}
+
+/// The most serious of the findings that `counts` accepts, if one of them is a problem.
+pub(in crate::diagnosis) fn worst_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
+    worst_finding(Facts { trend: e.series.trend(e.mono), ..e.facts? }, e, counts)
+}
+
+/// Does what [`diagnose`] does, with only the findings that `counts` accepts.
+pub(in crate::diagnosis) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Diagnosis {
+    if let LinkState::Down { loss, since, retry_at } = e.link {
+        return disconnected(e, loss, *since, *retry_at);
+    }
+    let Some(facts) = e.facts else {
+        let headline = if *e.link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
+        return answer("connecting", Level::Unknown, headline, "nothing is known yet");
+    };
+    let facts = Facts { trend: e.series.trend(e.mono), ..facts };
+    let mut found =
+        worst_finding(facts, e, counts).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts));
+    let survey =
+        facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
+    if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
+        found.detail += &format!(" · oldest page read {}", ago(seconds));
+    }
+    let Some(paused) = describe_pauses(facts) else { return found };
+    if found.level > Level::Ok {
+        found.detail += &format!(" · {paused}");
+        return found;
+    }
+    if facts.pauses().iter().any(|pause| pause.job_type.is_empty()) {
+        (found.name, found.headline) = ("paused", "paused".to_owned());
+    }
+    found.detail = format!("{paused} · {}", found.detail);
+    found
+}
+
+pub(crate) fn describe_pauses(facts: Facts<'_>) -> Option<String> {
+    let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
+    Some(match names.as_slice() {
+        [] => return None,
+        all if all.contains(&"") => "the whole queue is paused".to_owned(),
+        all if Pause::is_list_cut(all.len()) => {
+            format!("paused: more than {} types, and their list is cut", Pause::MOST)
+        }
+        [only] => format!("paused: {}", clean(only)),
+        [first, others @ ..] => format!("paused: {} and {} more", clean(first), others.len()),
+    })
+}
+
+fn disconnected(
+    e: &Inputs<'_>,
+    loss: &ErrorDetails,
+    since: Duration,
+    retry_at: Option<Duration>,
+) -> Diagnosis {
+    let next = match retry_at {
+        Some(at) if at > e.mono => {
+            format!("next attempt in {:.0}s · ", (at - e.mono).as_secs_f64().ceil())
+        }
+        Some(_) => "trying now · ".to_owned(),
+        None => String::new(),
+    };
+    let lasted = age(e.mono.saturating_sub(since).as_secs_f64().floor());
+    let lasted = lasted.strip_suffix(".0s").map_or(lasted.clone(), |s| format!("{s}s"));
+    // The reason comes last, because it may be long, and a narrow screen cuts the end.
+    let old = if e.facts.is_some() { "numbers are stale · " } else { "" };
+    answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
+}
+
+/// Lists findings that are bad or still firing. Higher levels come first, and within a level those that are bad now.
+/// Findings that can't be checked come last.
+pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
+    problems_among(facts, alerts, |_| true)
+}
+
+pub(in crate::diagnosis) fn problems_among(
+    facts: Facts<'_>,
+    alerts: &QueueAlerts,
+    counts: impl Fn(&Finding) -> bool,
+) -> Vec<(&'static Finding, Judged)> {
+    let wanted = alerts.all().filter(|(finding, _)| counts(finding));
+    let judged = wanted.map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
+    let mut found: Vec<_> = judged
+        .filter(|(_, phase, judged)| judged.verdict == Verdict::Bad || phase.is_firing())
+        .map(|(finding, _, judged)| (finding, judged))
+        .collect();
+    found.sort_by_key(|(finding, judged)| {
+        (
+            judged.verdict.why_unjudged().is_some(),
+            std::cmp::Reverse(finding.level),
+            judged.verdict != Verdict::Bad,
+        )
+    });
+    found
+}
+
+fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
+    let found = problems_among(facts, e.alerts, counts);
+    let (finding, judged) = found.first()?;
+    let mut said = describe(finding, judged);
+    if judged.verdict == Verdict::Bad {
+        said.since = Some(start_of(facts, e, finding, &judged.culprits));
+    }
+    Some(said)
+}
+
+/// The words for a finding that is bad, or whose alert still fires.
+pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diagnosis {
+    // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
+    if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {
+        let detail = format!("this may still be true, but can't be checked: {why}");
+        return answer(finding.name, finding.level, finding.title, detail);
+    }
+    if judged.verdict != Verdict::Bad {
+        let mut detail = format!("last problem: {}", finding.title);
+        if matches!(finding.gauge, crate::diagnosis::rule::finding::Gauge::Compares(_)) {
+            detail += &format!(" · now {}", judged.figure);
+        }
+        return answer("recovering", Level::Warn, "recovering", detail);
+    }
+    answer(finding.name, finding.level, finding.title_for(judged), &judged.detail)
+}
+
+pub(in crate::diagnosis) fn start_of(
+    facts: Facts<'_>,
+    e: &Inputs<'_>,
+    finding: &Finding,
+    culprits: &[Culprit],
+) -> Since {
+    let watched = Watched {
+        phase: e.alerts.phase_of(finding),
+        seconds: e.series.length(e.mono).as_secs_f64() - facts.age_s,
+        past: e.series.past(),
+    };
+    onset::find(facts, finding, culprits, watched)
+}
+
+/// The first finding that would hold, if the table were known to be a queue.
+fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
+    let why = facts.sample.ways.doubt.as_ref()?;
+    for finding in FINDINGS.iter().filter(|finding| finding.scope == Scope::Queue) {
+        let judged = finding.judge_as_queue(facts);
+        if judged.verdict == Verdict::Bad {
+            let title = finding.title_for(&judged);
+            let detail = format!("{title} · no alert until e confirms it: {why} · {}", facts.waiting());
+            return Some(answer("unknown", Level::Unknown, "maybe a queue", detail));
+        }
+    }
+    None
+}
+
+fn flow(facts: Facts<'_>) -> Diagnosis {
+    let s = facts.sample;
+    let ready = &s.counts.ready;
+    let unknown = |detail: String| answer("unknown", Level::Unknown, "unknown", detail);
+    let (Some(waiting), Some(text)) = (ready.current(), quantity(ready)) else {
+        let why = ready.trouble().map_or_else(|| "not read yet".to_owned(), ToString::to_string);
+        return unknown(format!("ready jobs could not be counted: {why}"));
+    };
+    if s.evidence.row_security.current() == Some(&true) {
+        return unknown(format!("{text} ready; row security may hide others from this role"));
+    }
+    let done = facts.trend.now.done;
+    let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
+    let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
+    if let Some(spot) = facts.blind_spot() {
+        return unknown(format!("{text} ready, wait time unknown: {} · {rates}", spot.why));
+    }
+    let health = facts.health();
+    // Without a backlog, the line fits into 80 columns.
+    let has_backlog = *waiting >= BACKLOG || facts.oldest() >= WAITS;
+    let end = if has_backlog { facts.forecast() } else { None };
+    let mut parts = Vec::new();
+    if has_backlog {
+        parts.extend([rates.clone(), facts.waiting()]);
+        parts.extend(end.clone());
+    } else if done.is_some() {
+        parts.push(format!("{} done", facts.done_text(done)));
+    }
+    if health.starts == Answer::Idle {
+        parts
+            .push(if health.ends == Answer::Idle { "none waits or runs" } else { "none waits" }.to_owned());
+    }
+    parts.extend(health.answers().into_iter().filter_map(Answer::text));
+    if health.answers() == [&Answer::Idle; 3] {
+        parts.push(next_scheduled(facts));
+    }
+    let detail = parts.join(" · ");
+    let is_none_done = done.is_none_or(|done| done <= 0.0);
+    if *waiting > 0
+        && is_none_done
+        && let Some(why) = s.vitals.oldest_ready.trouble()
+    {
+        return unknown(format!("{text} ready, wait time unknown: {why} · {rates}"));
+    }
+    if health.is_unknown() {
+        return unknown(detail);
+    }
+    if facts.awaits_a_start() {
+        return answer("waiting", Level::Unknown, "waiting", detail);
+    }
+    if end.is_some() && facts.oldest() > facts.shortest_patience(None) {
+        return answer("catching-up", Level::Ok, "catching up", detail);
+    }
+    answer("healthy", Level::Ok, "healthy", detail)
+}
+
+fn next_scheduled(facts: Facts<'_>) -> String {
+    let sample = facts.sample;
+    match sample.next_scheduled.current() {
+        Some(Some(seconds)) => format!("next scheduled in {}", age(*seconds)),
+        Some(None) if sample.counts.scheduled.current().is_some_and(|n| *n > 0) => {
+            "scheduled jobs will never become due".to_owned()
+        }
+        Some(None) => "nothing scheduled".to_owned(),
+        None => "next unknown".to_owned(),
+    }
+}

@@ -1,0 +1,280 @@
+//! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
+
+use crate::diagnosis::findings::failing::one_type_may_fail;
+use crate::diagnosis::findings::job_runs_long;
+use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
+use crate::text::{age, count, counted};
+
+/// Jobs that have been ready for longer than this many seconds count as waiting.
+pub(in crate::diagnosis) const WAITS: f64 = 3.0;
+/// Seconds of watching after which failures are known to be few, or have become a finding.
+const FAILURES_SHOW_S: f64 = 10.0;
+/// Seconds of watching that show whether anything moves at all.
+const MOVES_SHOW_S: f64 = 1.0;
+/// Where a job that failed keeps its lease, this many running jobs need evidence that others succeed.
+const MANY_HELD: u64 = 10;
+
+/// The answer to one question. A "no" is a finding.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::diagnosis) enum Answer {
+    Yes(String),
+    /// Yes, because no job is concerned.
+    Idle,
+    /// The table doesn't record it, so the queue may be healthy. The text completes "can't see".
+    NotRecorded(&'static str),
+    /// pgwake didn't get it, so the queue isn't known to be healthy.
+    NotGot {
+        what: &'static str,
+        why: String,
+    },
+    /// A longer look will tell.
+    TooEarly(&'static str),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Health {
+    pub(in crate::diagnosis) starts: Answer,
+    pub(in crate::diagnosis) succeeds: Answer,
+    pub(in crate::diagnosis) ends: Answer,
+}
+
+impl Answer {
+    /// For a figure that has no current value. `unseen` completes "can't see".
+    fn without<T>(reading: &Reading<T>, what: &'static str, unseen: &'static str) -> Self {
+        match reading.trouble() {
+            None | Some(Trouble::NotApplicable(_) | Trouble::NotYet) => Self::NotRecorded(unseen),
+            Some(why) => Self::NotGot { what, why: why.to_string() },
+        }
+    }
+
+    pub(in crate::diagnosis) fn text(&self) -> Option<String> {
+        match self {
+            Self::Idle => None,
+            Self::Yes(evidence) => Some(evidence.clone()),
+            Self::NotRecorded(unseen) => Some(format!("can't see {unseen}")),
+            Self::NotGot { what, why } => Some(format!("{what} couldn't be read: {why}")),
+            Self::TooEarly(text) => Some((*text).to_owned()),
+        }
+    }
+}
+
+impl Health {
+    pub(in crate::diagnosis) fn answers(&self) -> [&Answer; 3] {
+        [&self.starts, &self.succeeds, &self.ends]
+    }
+
+    /// Whether pgwake didn't get something that the table records.
+    pub(crate) fn is_unknown(&self) -> bool {
+        self.answers().iter().any(|answer| matches!(answer, Answer::NotGot { .. }))
+    }
+
+    /// Says what only a longer look can tell.
+    pub(crate) fn too_early(&self) -> Option<&'static str> {
+        self.answers().into_iter().find_map(|answer| match answer {
+            Answer::TooEarly(text) => Some(*text),
+            _ => None,
+        })
+    }
+}
+
+impl Facts<'_> {
+    /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
+    pub(crate) fn awaits_a_start(self) -> bool {
+        // A rate that comes from counts may be noise, but in a surveyed table it's all that there is.
+        let seems_to_move =
+            self.sample.survey.is_some() && self.trend.now.done.is_some_and(|done| done > 0.0);
+        self.oldest() >= WAITS && !seems_to_move && matches!(starts(self), Answer::TooEarly(_))
+    }
+
+    pub(crate) fn health(self) -> Health {
+        Health { starts: starts(self), succeeds: succeeds(self), ends: ends(self) }
+    }
+}
+
+fn starts(facts: Facts<'_>) -> Answer {
+    let sample = facts.sample;
+    if let Some(spot) = facts.blind_spot() {
+        return Answer::NotGot { what: spot.figure, why: spot.why };
+    }
+    if sample.counts.ready.current() == Some(&0) {
+        return Answer::Idle;
+    }
+    if !sample.vitals.oldest_ready.is_current() {
+        return Answer::NotRecorded("how long jobs wait");
+    }
+    let has_started = match &sample.activity.pace {
+        Some(pace) => {
+            // The table's own record of starts is read less often.
+            let unread_s = match sample.activity.attempts.at() {
+                Some(at) if pace.known_since.is_none() => (sample.taken_at - at).as_seconds_f64(),
+                _ => 0.0,
+            };
+            facts
+                .quiet_s()
+                .is_some_and(|quiet| quiet <= pace.longest_pause_s.unwrap_or(0.0) + WAITS + unread_s)
+        }
+        None => facts.trend.now.done.is_some_and(|done| done > 0.0),
+    };
+    match why_waiting_is_normal(facts) {
+        Some(why) if !has_started || facts.oldest() >= WAITS => Answer::Yes(why),
+        _ if has_started => Answer::Yes("jobs start".to_owned()),
+        _ => Answer::TooEarly("no job was seen to start"),
+    }
+}
+
+/// Why it's no problem that jobs wait and none finishes, by the queue's own past or the user's word.
+fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
+    if facts.starts_on_demand(facts.lateness().job_type) {
+        return Some("workers start on demand".to_owned());
+    }
+    let usual_runs = facts
+        .leases()
+        .iter()
+        .map(|lease| facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type)));
+    if let Some(longest) = usual_runs.collect::<Option<Vec<f64>>>()?.into_iter().max_by(f64::total_cmp) {
+        let running = counted(facts.at_work()?, "job");
+        return (longest >= WAITS)
+            .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
+    }
+    let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
+    if let Some(pause) = facts.usual_pause()
+        && pause >= WAITS
+        && still_s <= pause + WAITS
+    {
+        return Some(format!("workers usually take jobs within {}", age(pause)));
+    }
+    let poll_s = *facts.sample.activity.poll.current()?;
+    let is_alive = facts.live_library_workers().is_some_and(|live| !live.is_empty());
+    (is_alive && poll_s > WAITS && still_s <= poll_s + WAITS)
+        .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
+}
+
+fn succeeds(facts: Facts<'_>) -> Answer {
+    let sample = facts.sample;
+    let attempts = sample.activity.attempts.current();
+    let seen = sample.activity.seen_ends;
+    let is_reported = !facts.reports_no_workers() && sample.flow.failed.is_current();
+    if let Some(why) = sample.activity.why_attempts_missed()
+        && !is_reported
+        && !is_empty(sample)
+    {
+        return Answer::NotGot { what: "attempts", why: why.to_string() };
+    }
+    if seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
+        return Answer::TooEarly("too early to tell whether jobs succeed");
+    }
+    let recorded = attempts.map(|attempts| attempts.all.last_minute).unwrap_or_default();
+    let watched = seen.map(|seen| seen.last_minute).unwrap_or_default();
+    let failed = recorded.failed.max(watched.failed);
+    if attempts.is_some_and(|attempts| attempts.has_successes) {
+        return match recorded.succeeded + failed {
+            0 => Answer::Idle,
+            all => Answer::Yes(format!("{} of {} succeeded", count(recorded.succeeded), count(all))),
+        };
+    }
+    if failed > 0 {
+        return Answer::Yes(format!("{} failed lately, can't see successes", count(failed)));
+    }
+    let any_ends = facts.trend.now.done.is_some_and(|done| done > 0.0);
+    let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();
+    match sample.flow.failed.current() {
+        Some(rate) if *rate > 0.0 || facts.trend.now.failed > Some(0.0) => {
+            Answer::Yes("some attempts fail".to_owned())
+        }
+        None if attempts.is_none()
+            && !counts_failures
+            && sample.counts.failed.exact_value() != Some(&0) =>
+        {
+            Answer::without(&sample.activity.attempts, "attempts", "whether jobs succeed")
+        }
+        _ if !is_reported && may_hide_failures(sample) && (any_ends || !is_empty(sample)) => {
+            Answer::NotRecorded("whether jobs succeed")
+        }
+        _ if any_ends => Answer::Yes("none fails".to_owned()),
+        _ => Answer::Idle,
+    }
+}
+
+/// Whether no job arrives, and the table has none that may have failed.
+fn is_empty(sample: &Sample) -> bool {
+    let counts = &sample.counts;
+    [&counts.ready, &counts.scheduled, &counts.running, &counts.failed]
+        .iter()
+        .all(|count| count.exact_value() == Some(&0))
+        && sample.flow.arrived.current().is_none_or(|rate| *rate <= 0.0)
+}
+
+/// Whether attempts can fail without a trace in what was read.
+fn may_hide_failures(sample: &Sample) -> bool {
+    let reading = &sample.activity.attempts;
+    let Some(attempts) = reading.current() else {
+        return sample.ways.lacks_attempts || !reading.is_unread();
+    };
+    attempts.gap.is_some() || sample.ways.retry_adds_row && !sample.counts.failed.is_current()
+}
+
+/// Whether there are failures, and only watching can show how many successes they stand against.
+fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
+    let Tally { succeeded, failed } = seen.last_minute;
+    if seen.watched_s < FAILURES_SHOW_S && attempts.is_some_and(one_type_may_fail) {
+        return true;
+    }
+    let are_many_held = facts.sample.counts.running.current().is_some_and(|jobs| *jobs >= MANY_HELD);
+    if facts.sample.ways.on_failure() == OnFailure::Waits && are_many_held && succeeded <= 1 {
+        return true;
+    }
+    let is_on_record = attempts
+        .is_some_and(|attempts| attempts.has_successes && attempts.all.just_now != Tally::default());
+    if is_on_record || seen.watched_s >= FAILURES_SHOW_S || succeeded > failed.max(1) {
+        return false;
+    }
+    if failed > 0 || attempts.is_some_and(|attempts| attempts.all.just_now.failed > 0) {
+        return true;
+    }
+    let has_times = attempts.is_some_and(|attempts| attempts.all.last_failure_s.is_some());
+    let has_failures = facts.sample.counts.failed.current().is_some_and(|jobs| *jobs > 0)
+        || attempts.is_some_and(|attempts| attempts.all.retrying > 0);
+    has_failures && !has_times && (seen.watched_s < MOVES_SHOW_S || seen.arrived > 0)
+}
+
+fn ends(facts: Facts<'_>) -> Answer {
+    let sample = facts.sample;
+    let running = &sample.counts.running;
+    let Some(jobs) = running.current() else {
+        return Answer::without(running, "running jobs", "running jobs");
+    };
+    if *jobs == 0 {
+        return Answer::Idle;
+    }
+    if !sample.leases.is_current() {
+        return Answer::without(&sample.leases, "leases", "how long jobs run");
+    }
+    match sample.counts.expired.current() {
+        Some(expired @ 1..) => Answer::Yes(counted(*expired, "expired lease")),
+        _ if sample.activity.are_leases_cut => Answer::NotRecorded("all running jobs"),
+        _ if job_runs_long::FINDING.judge(facts).verdict.why_unjudged().is_some() => {
+            Answer::NotRecorded("how long jobs run")
+        }
+        _ => Answer::Yes(about_runs(facts)),
+    }
+}
+
+/// Says "none stuck" only if each run is short, or within a limit of its own. A stuck one may not have raised its alert yet.
+fn about_runs(facts: Facts<'_>) -> String {
+    let mut judge = LeaseJudge::new(facts);
+    let mut uncompared = Vec::new();
+    for lease in facts.leases() {
+        match judge.standing(lease) {
+            Standing::Orphaned(_) => return "a job has lost its worker".to_owned(),
+            Standing::Long(_) => return "a job runs long".to_owned(),
+            _ => uncompared.extend(judge.uncompared_s(lease).map(|seconds| (lease, seconds))),
+        }
+    }
+    let Some((lease, seconds)) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
+        return "none stuck".to_owned();
+    };
+    let has = if lease.since.is_some() || lease.run.is_start_seen { "has" } else { "may have" };
+    format!("a job {has} run for {}, usual time unknown", age(seconds))
+}

@@ -1,0 +1,137 @@
+//! Problems as rows: one for each cause, with its consequences folded under it.
+
+use chrono::{DateTime, Utc};
+
+use super::headline::{self, Inputs};
+use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Verdict};
+use crate::diagnosis::rule::since::Since;
+use crate::diagnosis::rule::summary::{Spell, Step, Summary};
+use crate::diagnosis::state::facts::Facts;
+use crate::model::Trouble;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stage {
+    Open,
+    /// Its alert fires, but the evidence can't be read.
+    Unchecked,
+    /// Its alert fires until things have been fine for a while.
+    Recovering,
+    Over,
+}
+
+impl Stage {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Unchecked => "unchecked",
+            Self::Recovering => "recovering",
+            Self::Over => "over",
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Problem {
+    pub finding: &'static Finding,
+    pub stage: Stage,
+    pub summary: Summary,
+    pub since: Option<Since>,
+    pub until: Option<DateTime<Utc>>,
+    pub consequences: Vec<Problem>,
+}
+
+impl Problem {
+    pub(in crate::diagnosis) fn new(
+        finding: &'static Finding,
+        stage: Stage,
+        Spell { summary, since, until }: Spell,
+    ) -> Self {
+        Self { finding, stage, summary, since, until, consequences: Vec::new() }
+    }
+
+    pub(crate) fn level(&self) -> Level {
+        match self.stage {
+            Stage::Open | Stage::Unchecked => self.finding.level,
+            Stage::Recovering => Level::Warn,
+            Stage::Over => Level::Ok,
+        }
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.finding == other.finding && self.summary.subject == other.summary.subject
+    }
+
+    pub(crate) fn with_consequences(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.consequences)
+    }
+
+    fn explains(&self, other: &Self) -> bool {
+        // "Recovering" needs no row below any other.
+        if self.stage == Stage::Recovering || other.stage == Stage::Recovering {
+            return other.stage == Stage::Recovering;
+        }
+        let Folds::Under(is_cause) = other.finding.folds else { return false };
+        self.with_consequences().any(|cause| is_cause(cause.finding))
+    }
+
+    fn fold(&mut self, consequence: Self) {
+        if consequence.stage != Stage::Open {
+            return;
+        }
+        if self.summary.stuck.is_none() && consequence.summary.stuck.is_some() {
+            self.summary.stuck.clone_from(&consequence.summary.stuck);
+            if matches!(self.summary.step, Step::Show | Step::Retry) {
+                self.summary.step = Step::Look;
+            }
+        }
+        self.consequences.push(consequence);
+    }
+}
+
+/// The rows of the findings that `counts` accepts, worst first.
+pub(in crate::diagnosis) fn current(
+    facts: Facts<'_>,
+    inputs: &Inputs<'_>,
+    counts: impl Fn(&Finding) -> bool,
+) -> Vec<Problem> {
+    let mut rows: Vec<Problem> = Vec::new();
+    for (finding, judged) in headline::problems_among(facts, inputs.alerts, counts) {
+        for problem in of_finding(facts, inputs, finding, judged) {
+            match rows.iter_mut().find(|row| row.explains(&problem)) {
+                Some(cause) => cause.fold(problem),
+                None => rows.push(problem),
+            }
+        }
+    }
+    rows
+}
+
+fn of_finding(
+    facts: Facts<'_>,
+    inputs: &Inputs<'_>,
+    finding: &'static Finding,
+    judged: Judged,
+) -> Vec<Problem> {
+    let said = headline::describe(finding, &judged);
+    let plain = Summary {
+        title: said.headline,
+        evidence: said.detail,
+        culprits: judged.culprits,
+        ..Summary::default()
+    };
+    if judged.verdict != Verdict::Bad {
+        let is_unchecked = judged.verdict.why_unjudged().is_some_and(|why| why != Trouble::ONLY_PRIMARY);
+        let stage = if is_unchecked { Stage::Unchecked } else { Stage::Recovering };
+        return vec![Problem::new(finding, stage, Spell { summary: plain, since: None, until: None })];
+    }
+    let summaries = match finding.rows {
+        Rows::Plain => vec![plain],
+        Rows::By(open) | Rows::Lasting { open, .. } => open(facts, plain),
+    };
+    let mut rows = Vec::new();
+    for summary in summaries {
+        let since = Some(headline::start_of(facts, inputs, finding, &summary.culprits));
+        rows.push(Problem::new(finding, Stage::Open, Spell { summary, since, until: None }));
+    }
+    rows
+}

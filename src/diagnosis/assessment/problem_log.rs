@@ -1,0 +1,117 @@
+//! Remembers the problems of a queue, for the report and for what they leave to do.
+
+use std::sync::Arc;
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use super::alerts::Phase;
+use super::headline::Inputs;
+use super::problem::{self, Problem, Stage};
+use crate::diagnosis::findings::FINDINGS;
+use crate::diagnosis::rule::finding::Rows;
+use crate::diagnosis::rule::summary::Spell;
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::memo::Recent;
+use crate::model::LinkState;
+
+const KEPT: usize = 50;
+/// A problem that returns within this time is still the same one.
+const SAME_WITHIN: TimeDelta = TimeDelta::minutes(2);
+
+/// Each problem as it was at its worst, oldest first.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ProblemLog(Vec<Problem>);
+
+impl ProblemLog {
+    /// Takes a sample that the alerts have already observed.
+    pub(in crate::diagnosis) fn observe(&mut self, inputs: &Inputs<'_>) {
+        let Some(facts) = inputs.facts else { return };
+        let now = facts.sample.taken_at;
+        let rows = problem::current(facts, inputs, |finding| inputs.alerts.phase_of(finding) != Phase::Ok);
+        let open: Vec<Problem> = rows.into_iter().filter(|row| row.stage == Stage::Open).collect();
+        for known in self.0.iter_mut().filter(|known| known.until.is_none()) {
+            if open.iter().flat_map(Problem::with_consequences).any(|row| row.is_same(known)) {
+                continue;
+            }
+            if inputs.alerts.phase_of(known.finding) == Phase::Ok
+                || known.finding.judge(facts).verdict.why_unjudged().is_none()
+            {
+                known.stage = Stage::Over;
+                known.until = Some(now);
+            }
+        }
+        for row in open {
+            // A brief lock or the like isn't worth a place in the report.
+            if inputs.alerts.phase_of(row.finding).is_firing()
+                || row.summary.jobs > 0
+                || row.summary.error.is_some()
+            {
+                self.keep(row, now);
+            }
+        }
+    }
+
+    fn keep(&mut self, row: Problem, now: DateTime<Utc>) {
+        let mut recent =
+            self.0.iter_mut().filter(|known| known.until.is_none_or(|until| now - until < SAME_WITHIN));
+        let Some(known) = recent.find(|known| known.is_same(&row)) else {
+            if self.0.len() >= KEPT {
+                self.0.remove(0);
+            }
+            self.0.push(row);
+            return;
+        };
+        let since = row.since.into_iter().chain(known.since).min_by_key(|since| since.at);
+        if row.summary.jobs >= known.summary.jobs {
+            let error = row.summary.error.clone().or(known.summary.error.take());
+            *known = row;
+            known.summary.error = error;
+        }
+        known.stage = Stage::Open;
+        known.since = since;
+        known.until = None;
+    }
+
+    /// The problems that were over at this time, newest first.
+    pub(crate) fn solved(&self, at: DateTime<Utc>) -> impl Iterator<Item = &Problem> {
+        self.0.iter().rev().filter(move |known| known.until.is_some_and(|until| until <= at))
+    }
+
+    /// The problems of this moment, worst first, and then those that are over but have left something to do.
+    pub(crate) fn rows(&self, inputs: &Inputs<'_>) -> Arc<[Problem]> {
+        let Some(facts) = inputs.facts else { return Arc::default() };
+        if matches!(inputs.link, LinkState::Down { .. }) {
+            return Arc::default();
+        }
+        match facts.memo {
+            Some(memo) if facts.staleness().is_none() => {
+                // The rebuilt past arrives between two samples, and moves the starts.
+                let name = if inputs.series.past().is_some() { "rows with a past" } else { "rows" };
+                memo.verdict(name, Recent { heard: facts.heard, trend: facts.trend }, || {
+                    self.find_rows(facts, inputs)
+                })
+            }
+            _ => self.find_rows(facts, inputs),
+        }
+    }
+
+    fn find_rows(&self, facts: Facts<'_>, inputs: &Inputs<'_>) -> Arc<[Problem]> {
+        let mut rows = problem::current(facts, inputs, |_| true);
+        if facts.staleness().is_some() {
+            return rows.into();
+        }
+        for finding in FINDINGS {
+            let Rows::Lasting { left, .. } = finding.rows else { continue };
+            let mut known = Vec::new();
+            for row in rows.iter().chain(self.solved(facts.sample.taken_at)) {
+                if row.finding == finding && row.stage != Stage::Recovering {
+                    known.push(Spell { summary: row.summary.clone(), since: row.since, until: row.until });
+                }
+            }
+            rows.extend(
+                left(facts, &known).into_iter().map(|spell| Problem::new(finding, Stage::Over, spell)),
+            );
+        }
+        rows.into()
+    }
+}

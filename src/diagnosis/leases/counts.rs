@@ -1,0 +1,97 @@
+//! The stuck leases of a sample: how many there are, and which.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use super::standing::{LeaseJudge, Standing};
+use crate::diagnosis::rule::finding::Level;
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::memo::Recent;
+use crate::model::Reading;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct LeaseCounts {
+    /// Their worker is proven to be gone.
+    pub orphaned: u64,
+    /// The others whose lease has ended.
+    pub expired: u64,
+    pub long: u64,
+    /// Those that can't be judged yet.
+    pub undated: u64,
+}
+
+impl LeaseCounts {
+    pub(crate) fn abandoned(&self) -> u64 {
+        self.orphaned + self.expired
+    }
+}
+
+/// Abandoned leases are critical, and long ones get a warning.
+#[derive(Debug, Default)]
+pub(crate) struct StuckLeases {
+    pub by_job: HashMap<String, Level>,
+    /// The worst level among each worker's leases.
+    pub by_holder: HashMap<String, Level>,
+    pub types: HashSet<String>,
+    counts: LeaseCounts,
+}
+
+impl Facts<'_> {
+    pub(crate) fn stuck_leases(self) -> Arc<StuckLeases> {
+        let Some(memo) = self.memo else { return find(self) };
+        memo.verdict("stuck leases", Recent { heard: self.heard, trend: self.trend }, || find(self))
+    }
+
+    /// A lower bound if not all leases were read.
+    pub(crate) fn lease_counts(self) -> Reading<LeaseCounts> {
+        let sample = self.sample;
+        let mut counts = self.stuck_leases().counts;
+        if sample.leases.is_current() && (sample.activity.are_leases_cut || !sample.has_all_leases()) {
+            let expired = sample.counts.expired.current().copied().unwrap_or(0);
+            counts.expired = counts.expired.max(expired.saturating_sub(counts.orphaned + counts.long));
+            return Reading::at_least(counts, sample.taken_at);
+        }
+        sample.leases.map(|_| counts)
+    }
+}
+
+fn find(facts: Facts<'_>) -> Arc<StuckLeases> {
+    let mut stuck = StuckLeases::default();
+    let mut judge = LeaseJudge::new(facts);
+    for lease in facts.sample.leases.value().into_iter().flatten() {
+        let level = match judge.standing(lease) {
+            Standing::Orphaned(_) => {
+                stuck.counts.orphaned += 1;
+                Level::Critical
+            }
+            Standing::Expired => {
+                stuck.counts.expired += 1;
+                Level::Critical
+            }
+            Standing::Long(_) => {
+                stuck.counts.long += 1;
+                Level::Warn
+            }
+            Standing::Undated => {
+                stuck.counts.undated += 1;
+                continue;
+            }
+            Standing::Normal => continue,
+        };
+        // A lease from an earlier read may have been renewed since.
+        if facts.sample.leases.is_current() {
+            stuck.by_job.insert(lease.id.clone(), level);
+            stuck.types.insert(lease.job_type.clone());
+            let worst = stuck.by_holder.entry(lease.holder.clone()).or_insert(level);
+            *worst = level.max(*worst);
+        }
+    }
+    // Of thousands of leases only some are listed, but the sums cover all.
+    let gone = facts.gone_names();
+    for holder in facts.sample.holders.current().into_iter().flatten() {
+        if holder.expired > 0 || gone.contains(holder.name.as_str()) {
+            stuck.by_holder.entry(holder.name.clone()).or_insert(Level::Critical);
+        }
+    }
+    Arc::new(stuck)
+}

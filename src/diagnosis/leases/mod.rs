@@ -1,0 +1,7 @@
+//! The one judgement of a lease, and the counts and rows that follow from it.
+
+pub(crate) mod counts;
+pub(super) mod orphans;
+pub(super) mod rows;
+pub(super) mod second_run;
+pub(crate) mod standing;

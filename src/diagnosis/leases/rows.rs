@@ -1,0 +1,90 @@
+//! The rows of problems with stuck jobs.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
+use crate::diagnosis::rule::summary::{Step, StuckJobs, Summary};
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{Holder, Lease, Quality};
+use crate::text::{age, counted};
+
+/// The jobs whose worker is gone or whose lease has ended.
+pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs> {
+    let mut judge = LeaseJudge::new(facts);
+    let mut leases = Vec::new();
+    for lease in facts.leases() {
+        if matches!(judge.standing(lease), Standing::Orphaned(_) | Standing::Expired) {
+            leases.push(lease);
+        }
+    }
+    (!leases.is_empty()).then(|| collect(&leases, true))
+}
+
+/// One row for all [`abandoned_jobs`].
+pub(in crate::diagnosis) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    let Some(stuck) = abandoned_jobs(facts) else { return vec![row] };
+    row.jobs = stuck.ids.len() as u64;
+    row.damage = quality(facts).counted(row.jobs, "job");
+    if let Some(holders) = describe_holders(&stuck) {
+        row.damage += &format!(" of {holders}");
+    }
+    vec![Summary { stuck: Some(stuck), step: Step::Release, ..row }]
+}
+
+/// One row for all jobs that run long.
+pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    let mut judge = LeaseJudge::new(facts);
+    let mut leases = Vec::new();
+    let mut longest: Option<LongRun> = None;
+    for lease in facts.leases() {
+        if let Standing::Long(run) = judge.standing(lease) {
+            leases.push(lease);
+            if longest.is_none_or(|longest| run.seconds > longest.seconds) {
+                longest = Some(run);
+            }
+        }
+    }
+    let Some(longest) = longest else { return vec![row] };
+    let stuck = collect(&leases, false);
+    row.jobs = leases.len() as u64;
+    if row.jobs > 1 {
+        let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
+        row.title = format!("{}{probably} take far too long", quality(facts).counted(row.jobs, "job"));
+    }
+    let compared = match longest.limit.basis {
+        Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
+        Basis::Heartbeat => format!("no heartbeat for {}", age(longest.seconds)),
+        _ => format!("limit {}", age(longest.limit.seconds)),
+    };
+    let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
+    row.damage = format!("{held}; {compared}");
+    vec![Summary { stuck: Some(stuck), step: Step::Look, ..row }]
+}
+
+fn quality(facts: Facts<'_>) -> Quality {
+    let sample = facts.sample;
+    if sample.leases.is_bound() || sample.activity.are_leases_cut {
+        Quality::AtLeast
+    } else {
+        Quality::Exact
+    }
+}
+
+fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {
+    let mut held: BTreeMap<&str, usize> = BTreeMap::new();
+    for lease in leases {
+        *held.entry(&lease.holder).or_default() += 1;
+    }
+    let mut holders: Vec<String> = held.keys().map(|name| (*name).to_owned()).collect();
+    holders.sort_by_cached_key(|name| Reverse(held.get(name.as_str()).copied()));
+    StuckJobs { ids: leases.iter().map(|lease| lease.id.clone()).collect(), holders, are_abandoned }
+}
+
+fn describe_holders(stuck: &StuckJobs) -> Option<String> {
+    let first = stuck.holders.iter().find(|name| Holder::is_name(name))?;
+    Some(match stuck.holders.len() - 1 {
+        0 => first.clone(),
+        others => format!("{first} and {}", counted(others as u64, "other")),
+    })
+}

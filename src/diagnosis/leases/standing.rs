@@ -1,0 +1,221 @@
+//! Whether a lease is stuck: abandoned, which needs proof, or long, which is only a comparison.
+
+use std::collections::{HashMap, HashSet};
+
+use super::orphans::{Death, Deaths, Held};
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{Lease, OnFailure};
+
+/// A job whose type has no past is long after this many seconds, if other jobs end and its worker may be dead.
+const BESIDE_OTHERS_S: f64 = 900.0;
+/// Any other job whose type has no past is long after this many seconds.
+const WITHOUT_PAST_S: f64 = 3600.0;
+/// A job is stuck this many seconds after its last heartbeat, however long its type takes.
+const LONGEST_SILENCE_S: f64 = 300.0;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Standing {
+    /// Its worker is proven to be gone.
+    Orphaned(Death),
+    /// The lease has ended. Its worker may live.
+    Expired,
+    Long(LongRun),
+    /// It was there when pgwake arrived a moment ago, and its row has no time to go by.
+    Undated,
+    Normal,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LongRun {
+    pub seconds: f64,
+    pub dated_by: DatedBy,
+    pub limit: RunLimit,
+    pub is_worker_alive: bool,
+    /// Whether the row has a column for heartbeats, and this run has written none.
+    pub lacks_heartbeat: bool,
+}
+
+/// Where the length of a run comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DatedBy {
+    Start,
+    /// The run is at least this long.
+    Watching,
+    /// The run is at most this long.
+    OtherTimes,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RunLimit {
+    pub seconds: f64,
+    pub basis: Basis,
+}
+
+/// What a run is compared with.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Basis {
+    Configured,
+    Timeout,
+    OwnPast {
+        usual_s: f64,
+    },
+    OtherJobs,
+    NoPast,
+    /// The time counts from the last heartbeat, and not from the start.
+    Heartbeat,
+}
+
+/// Classifies the leases of one sample. It looks up each worker and type once, because there may be thousands of leases.
+pub(crate) struct LeaseJudge<'a> {
+    facts: Facts<'a>,
+    deaths: Deaths<'a>,
+    alive: HashSet<&'a str>,
+    /// The limits that come from the configuration or from a type's own past.
+    limits: HashMap<&'a str, Option<RunLimit>>,
+    has_any_past: bool,
+    shortest_long_s: f64,
+}
+
+impl<'a> LeaseJudge<'a> {
+    pub(crate) fn new(facts: Facts<'a>) -> Self {
+        let own = facts.workers().into_iter().flatten().map(|worker| worker.name.as_str());
+        let others = facts.live_library_workers().into_iter().flatten().map(|worker| worker.name.as_str());
+        Self {
+            facts,
+            deaths: facts.deaths(),
+            alive: own.chain(others).collect(),
+            limits: HashMap::new(),
+            has_any_past: facts.has_any_past(),
+            shortest_long_s: facts.shortest_long_run(),
+        }
+    }
+
+    /// The proof that the lease's worker is gone.
+    pub(in crate::diagnosis) fn death(&self, lease: &Lease) -> Option<Death> {
+        let held = Held { holder: &lease.holder, since: lease.since, expires: lease.expires };
+        self.deaths.of(held).or(lease.run.has_lost_lock.then_some(Death::Unlocked))
+    }
+
+    pub(crate) fn standing(&mut self, lease: &'a Lease) -> Standing {
+        let sample = self.facts.sample;
+        if let Some(death) = self.death(lease) {
+            return Standing::Orphaned(death);
+        }
+        if lease.has_lapsed(sample.taken_at) {
+            // An assumed end proves nothing, so a long job stays long while workers have time to take it over.
+            let overdue_s = lease.expires.map_or(0.0, |end| (sample.taken_at - end).as_seconds_f64());
+            if sample.ways.lease_assumption.is_some() && overdue_s <= self.facts.fallback_s {
+                return self.long_run(lease).map_or(Standing::Expired, Standing::Long);
+            }
+            return Standing::Expired;
+        }
+        if let Some(long) = self.long_run(lease) {
+            return Standing::Long(long);
+        }
+        let is_dated = lease.since.is_some() || lease.run.not_before.is_some() || lease.run.is_start_seen;
+        let is_watched = lease.known_run_s(sample.taken_at).is_some_and(|s| s > self.shortest_long_s);
+        if is_dated || is_watched || lease.run.heartbeat_at.is_some() {
+            Standing::Normal
+        } else {
+            Standing::Undated
+        }
+    }
+
+    /// How long the job may have run, if that could be too long and only the general limits apply to it.
+    pub(in crate::diagnosis) fn uncompared_s(&mut self, lease: &'a Lease) -> Option<f64> {
+        if lease.silent_s(self.facts.sample.taken_at).is_some()
+            || !matches!(self.limit(lease, false)?.basis, Basis::OtherJobs | Basis::NoPast)
+        {
+            return None;
+        }
+        let mut start = lease.known_start();
+        if lease.since.is_none() && !lease.run.is_start_seen {
+            start = start.into_iter().chain(lease.run.not_before).min();
+        }
+        let seconds = (self.facts.sample.taken_at - start?).as_seconds_f64();
+        (seconds > self.shortest_long_s).then_some(seconds)
+    }
+
+    fn long_run(&mut self, lease: &'a Lease) -> Option<LongRun> {
+        let now = self.facts.sample.taken_at;
+        let silent_s = lease.silent_s(now);
+        let lacks_heartbeat = silent_s.is_none() && self.facts.sample.ways.has_job_heartbeats;
+        let is_worker_alive = silent_s.is_some()
+            || self.alive.contains(lease.holder.as_str())
+            || self.facts.sample.ways.leases_follow_heartbeats() && lease.expires.is_some();
+        let limit = self.limit(lease, is_worker_alive)?;
+        if let Some(seconds) = silent_s {
+            let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, LONGEST_SILENCE_S);
+            if seconds > allowed_s {
+                let limit = RunLimit { seconds: allowed_s, basis: Basis::Heartbeat };
+                return Some(LongRun {
+                    seconds,
+                    dated_by: DatedBy::Start,
+                    limit,
+                    is_worker_alive: false,
+                    lacks_heartbeat,
+                });
+            }
+            // A job that's alive isn't compared with others.
+            if !matches!(limit.basis, Basis::Configured | Basis::Timeout) {
+                return None;
+            }
+        }
+        if let Some(seconds) = lease.known_run_s(now)
+            && seconds > limit.seconds
+        {
+            let dated_by = if lease.since.is_some() { DatedBy::Start } else { DatedBy::Watching };
+            return Some(LongRun { seconds, dated_by, limit, is_worker_alive, lacks_heartbeat });
+        }
+        // Behind a backlog, an old job may have started just now.
+        let has_backlog = self.facts.oldest() > self.facts.limits.oldest_ready_s;
+        if lease.since.is_some() || lease.run.is_start_seen || has_backlog {
+            return None;
+        }
+        let seconds = (now - lease.run.not_before?).as_seconds_f64();
+        let recorded = self.facts.sample.activity.attempts.value();
+        let waited_s = recorded.and_then(|all| all.of_type(&lease.job_type)?.longest_wait_s).unwrap_or(0.0);
+        let waited_s = waited_s.max(self.facts.wait_limit(Some(&lease.job_type)));
+        let long =
+            LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive, lacks_heartbeat };
+        (seconds > (limit.seconds + waited_s).max(BESIDE_OTHERS_S)).then_some(long)
+    }
+
+    fn limit(&mut self, lease: &'a Lease, is_worker_alive: bool) -> Option<RunLimit> {
+        let facts = self.facts;
+        let of_type =
+            *self.limits.entry(&lease.job_type).or_insert_with(|| limit_of_type(facts, &lease.job_type));
+        if matches!(of_type, Some(RunLimit { basis: Basis::Configured, .. })) {
+            return of_type;
+        }
+        if let Some(seconds) = lease.run.timeout_s {
+            return Some(RunLimit { seconds, basis: Basis::Timeout });
+        }
+        if let Some(mut limit) = of_type {
+            // There, a job that has failed once looks like one that hangs.
+            if facts.sample.ways.on_failure() == OnFailure::Waits && lease.attempts <= Some(1) {
+                limit.seconds = limit.seconds.max(facts.wait_limit(Some(&lease.job_type)));
+            }
+            return Some(limit);
+        }
+        // Recordings without it don't say whether the type had a past.
+        facts.sample.activity.pace.as_ref()?;
+        let mut limit = RunLimit { seconds: WITHOUT_PAST_S, basis: Basis::NoPast };
+        if (self.has_any_past || lease.run.is_overtaken) && !is_worker_alive {
+            limit = RunLimit { seconds: BESIDE_OTHERS_S, basis: Basis::OtherJobs };
+        }
+        // Too few runs to call them usual still show that a type may take that long.
+        if let Some((longest_s, _)) = facts.longest_run(&lease.job_type) {
+            limit.seconds = limit.seconds.max(longest_s * 2.0);
+        }
+        Some(limit)
+    }
+}
+
+fn limit_of_type(facts: Facts<'_>, job_type: &str) -> Option<RunLimit> {
+    if let Some(seconds) = facts.run_limit(job_type) {
+        return Some(RunLimit { seconds, basis: Basis::Configured });
+    }
+    let basis = Basis::OwnPast { usual_s: facts.usual_run(job_type)? };
+    Some(RunLimit { seconds: facts.overlong_after(job_type)?, basis })
+}

@@ -1,0 +1,480 @@
+//! A finding: one reason why work isn't getting done.
+
+use super::culprit::Culprit;
+use super::since::{Clues, Since};
+use super::summary::{Spell, Summary};
+use crate::config::keys::Action;
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::memo::Recent;
+use crate::model::{Reading, Screen, Trouble, text_enum};
+use crate::text::counted;
+
+text_enum! {
+    word:
+    /// How serious something is. Unknown is never ok.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Level {
+        Ok = "ok",
+        Unknown = "unknown",
+        Warn = "warning",
+        Critical = "critical",
+    }
+}
+
+impl Level {
+    /// Exit code of `pgwake check`.
+    pub fn exit_code(self) -> u8 {
+        match self {
+            Self::Ok => 0,
+            Self::Warn => 1,
+            Self::Critical => 2,
+            Self::Unknown => 3,
+        }
+    }
+}
+
+/// One row of [`FINDINGS`](crate::diagnosis::FINDINGS). The headline, the alerts, `status`, `check`, the metrics and the runbooks come
+/// from it.
+#[derive(Debug)]
+pub struct Finding {
+    /// Identifier in logs and JSON. Also the name of the runbook.
+    pub name: &'static str,
+    /// Short title, shown in the headline.
+    pub title: &'static str,
+    pub level: Level,
+    /// The figure that this finding compares with a limit, if any. `check` applies that figure's ranges instead.
+    pub figure: Option<&'static str>,
+    /// Completes "it fires when" in the manual's table of alerts.
+    pub(in crate::diagnosis) fires_when: &'static str,
+    /// An earlier name, which the annotations of alert rules may use.
+    pub(crate) old_name: Option<&'static str>,
+    pub(in crate::diagnosis) judge: fn(Facts<'_>) -> Judged,
+    pub(in crate::diagnosis) lasts: Lasts,
+    pub(in crate::diagnosis) began: Began,
+    pub(in crate::diagnosis) scope: Scope,
+    pub(in crate::diagnosis) needs: Needs,
+    pub(in crate::diagnosis) gauge: Gauge,
+    pub(in crate::diagnosis) stops_claims: StopsClaims,
+    /// Whether workers that can't connect would cause this finding.
+    pub(in crate::diagnosis) may_be_lockout: bool,
+    pub(in crate::diagnosis) folds: Folds,
+    pub(in crate::diagnosis) rows: Rows,
+    pub(in crate::diagnosis) leads_to: LeadsTo,
+    /// Markdown with placeholders.
+    pub runbook: &'static str,
+}
+
+/// Declares a module's finding. Expects a `judge` function in the module and the runbook `<name>.md` next to it.
+/// Only `old_name` may be left out, so that no finding gets a default that nobody thought about.
+macro_rules! finding {
+    (
+        name: $name:literal,
+        $(old_name: $old_name:literal,)?
+        title: $title:literal,
+        fires_when: $fires_when:literal,
+        gauge: $gauge:expr,
+        $($field:ident: $value:expr,)*
+    ) => {
+        pub(in crate::diagnosis) const FINDING: $crate::diagnosis::rule::finding::Finding = {
+            use $crate::diagnosis::rule::finding::{Began, Finding, Folds, Gauge, Lasts, LeadsTo, Level, Needs, Rows, Scope, StopsClaims};
+            Finding {
+                name: $name,
+                old_name: [$(Some($old_name),)? None][0],
+                title: $title,
+                fires_when: $fires_when,
+                gauge: $gauge,
+                figure: $gauge.compared(),
+                judge,
+                runbook: include_str!(concat!($name, ".md")),
+                $($field: $value,)*
+            }
+        };
+    };
+}
+pub(in crate::diagnosis) use finding;
+
+/// Whether a finding is only a consequence while a more serious one holds. It has no row of its own then.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) enum Folds {
+    Never,
+    Under(fn(&Finding) -> bool),
+}
+
+/// How a finding makes its rows among the problems. The functions start from the plain row.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) enum Rows {
+    /// One row with the title, the culprits and the evidence, which has the whole damage.
+    Plain,
+    By(fn(Facts<'_>, Summary) -> Vec<Summary>),
+    /// Its damage outlasts it. `left` gets its open and solved problems, and returns what's left to do.
+    Lasting {
+        open: fn(Facts<'_>, Summary) -> Vec<Summary>,
+        left: fn(Facts<'_>, &[Spell]) -> Vec<Spell>,
+    },
+}
+
+/// Where the key of a finding's row leads, unless the row has a better step.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) enum LeadsTo {
+    Jobs,
+    Causes,
+    Leases,
+    Workers,
+    Sessions,
+    WakeUps,
+    Events,
+    Table,
+}
+
+/// How the start of the problem is found.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) enum Began {
+    /// The database doesn't record it.
+    WhenFirstSeen,
+    /// By times in the database. If the function finds none, the time counts at which pgwake first saw it.
+    By(fn(Clues<'_>) -> Option<Since>),
+}
+
+/// What a finding is about. It's reported once for that, however many queues there are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::diagnosis) enum Scope {
+    Queue,
+    /// pgwake's own samples of a database. Only such a finding is still judged when they're stale.
+    Samples,
+    Database,
+    Server,
+}
+
+/// What pgwake must see to rule a finding out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::diagnosis) enum Needs {
+    /// Only what its `judge` asks for.
+    OwnEvidence,
+    /// The number and the age of the waiting jobs. Without them, the verdict is never good.
+    WaitingJobs,
+    /// Only the list of other sessions. Hosted servers may keep it from ordinary roles, and `check` stays OK then.
+    Sessions,
+}
+
+/// How a finding relates to a row of [`FIGURES`](super::figures::FIGURES), given by its name.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) enum Gauge {
+    None,
+    /// It compares the figure with a limit, and gives it its level on the screen. `check` applies the figure's
+    /// ranges instead.
+    Compares(&'static str),
+    /// It gives the figure its level on the screen, but goes by other evidence, too.
+    Explains(&'static str),
+    /// `check` leaves the finding out if the user has set a range for the figure.
+    YieldsTo(&'static str),
+}
+
+impl Gauge {
+    pub(in crate::diagnosis) const fn compared(self) -> Option<&'static str> {
+        match self {
+            Self::Compares(figure) => Some(figure),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a finding explains why any ready job isn't claimed. Better explanations come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::diagnosis) enum StopsClaims {
+    /// It says why.
+    Cause,
+    /// It says who doesn't claim, but not why.
+    Suspect,
+    /// It only says that work stands still. Anything that's known about the job's type says more.
+    Symptom,
+    No,
+}
+
+/// How long a condition must hold before its alert fires, and how long it must be clear before the alert ends.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) enum Lasts {
+    /// A yes-or-no condition, such as a lock. It's normal if it's brief.
+    Fact,
+    /// A yes-or-no condition that the sampler has already seen twice, so the alert fires sooner.
+    ConfirmedFact,
+    /// A measured value. The alert fires as soon as it's beyond its limit.
+    Value,
+    /// A measured value that must stay beyond its limit for this many seconds.
+    ValueFor(fn(Facts<'_>) -> f64),
+}
+
+/// Seconds that a yes-or-no condition must stay clear before its alert ends.
+const FACT_IS_OVER: f64 = 3.0;
+/// Seconds that a `ConfirmedFact` has already held by the time of its first verdict.
+const CONFIRMED_FOR: f64 = 2.0;
+
+impl PartialEq for Finding {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Finding {
+    pub fn judge(&self, facts: Facts<'_>) -> Judged {
+        let judged = self.judge_as_queue(facts);
+        match &facts.sample.ways.doubt {
+            Some(why) if self.scope == Scope::Queue && judged.verdict == Verdict::Bad => {
+                Judged::not_applicable(why)
+            }
+            _ => judged,
+        }
+    }
+
+    /// The verdict if the table is a queue, which a guess may leave in doubt.
+    pub(in crate::diagnosis) fn judge_as_queue(&self, facts: Facts<'_>) -> Judged {
+        let anew = || {
+            let judged = (self.judge)(facts);
+            if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
+        };
+        match (facts.staleness(), facts.memo) {
+            _ if self.scope == Scope::Samples => anew(),
+            (Some(why), _) => Judged::unknown(why),
+            (None, Some(memo)) => {
+                memo.verdict(self.name, Recent { heard: facts.heard, trend: facts.trend }, anew)
+            }
+            (None, None) => anew(),
+        }
+    }
+
+    /// Whether the screen gives this figure the finding's level while the finding is bad.
+    pub(crate) fn rates(&self, figure: &str) -> bool {
+        matches!(self.gauge, Gauge::Compares(name) | Gauge::Explains(name) if name == figure)
+    }
+
+    /// The key that shows the culprit.
+    pub(crate) fn key(&self) -> Action {
+        match self.leads_to {
+            LeadsTo::Jobs => Action::Show(Screen::Jobs),
+            LeadsTo::Causes => Action::Causes,
+            LeadsTo::Leases => Action::Show(Screen::Leases),
+            LeadsTo::Workers => Action::Show(Screen::Workers),
+            LeadsTo::Sessions => Action::Show(Screen::Sessions),
+            LeadsTo::WakeUps => Action::Show(Screen::WakeUps),
+            LeadsTo::Events => Action::Show(Screen::Events),
+            LeadsTo::Table => Action::Table,
+        }
+    }
+
+    /// Whether no job starts while this holds.
+    pub(in crate::diagnosis) fn stops_queue(&self) -> bool {
+        self.level == Level::Critical && self.scope != Scope::Server
+    }
+
+    /// Whether it explains why jobs wait.
+    pub(in crate::diagnosis) fn delays_jobs(&self) -> bool {
+        self.stops_queue() || self.stops_claims != StopsClaims::No
+    }
+
+    pub(crate) fn title_for(&self, judged: &Judged) -> &'static str {
+        judged.title.unwrap_or(self.title)
+    }
+
+    /// Seconds that the condition must hold before the alert fires.
+    pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
+        match self.lasts {
+            Lasts::Fact => facts.limits.broken_for_s,
+            Lasts::ConfirmedFact => facts.limits.broken_for_s - CONFIRMED_FOR,
+            Lasts::Value => 0.0,
+            Lasts::ValueFor(seconds) => seconds(facts),
+        }
+    }
+
+    pub(in crate::diagnosis) fn ends_after_s(&self, facts: Facts<'_>) -> f64 {
+        match self.lasts {
+            Lasts::Fact | Lasts::ConfirmedFact => FACT_IS_OVER.min(facts.limits.resolve_after_s),
+            _ => facts.limits.resolve_after_s,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The condition is false by a clear margin.
+    Good,
+    /// The value is only just within its limit. A firing alert keeps firing.
+    Near,
+    Bad,
+    /// The finding can't be judged right now, for the given reason.
+    Unknown(String),
+    /// The finding doesn't apply to this queue, for the given reason.
+    NotApplicable(String),
+    /// The table could tell, but pgwake didn't get a figure that the finding needs, for the given reason.
+    Skipped(String),
+}
+
+impl Verdict {
+    /// Why the finding couldn't be judged.
+    pub fn why_unjudged(&self) -> Option<&str> {
+        match self {
+            Self::Unknown(why) | Self::NotApplicable(why) | Self::Skipped(why) => Some(why),
+            _ => None,
+        }
+    }
+}
+
+/// A verdict with the value behind it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Judged {
+    pub verdict: Verdict,
+    /// The value; `—` if it's unknown.
+    pub figure: String,
+    /// The evidence, for the headline. Often the figure is enough.
+    pub detail: String,
+    /// Replaces the finding's title, if the evidence is weaker than that.
+    pub title: Option<&'static str>,
+    /// The rows that the evidence points to. Empty unless the verdict is bad.
+    pub(crate) culprits: Vec<Culprit>,
+    pub(in crate::diagnosis) gap: Option<Gap>,
+}
+
+/// A reason for having no verdict that a healthy queue can have, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::diagnosis) enum Gap {
+    /// This role may not read the evidence.
+    NoPrivilege,
+    /// The culprit may be among the sessions that this role can't see.
+    HiddenSessions,
+}
+
+/// A firing alert can only end when its value is below this share of the limit.
+const MARGIN: f64 = 0.9;
+
+impl Judged {
+    fn new(verdict: Verdict, figure: impl Into<String>) -> Self {
+        let figure = figure.into();
+        Self { verdict, detail: figure.clone(), figure, title: None, culprits: Vec::new(), gap: None }
+    }
+
+    pub(in crate::diagnosis) fn good(figure: impl Into<String>) -> Self {
+        Self::new(Verdict::Good, figure)
+    }
+
+    pub(in crate::diagnosis) fn bad(figure: impl Into<String>) -> Self {
+        Self::new(Verdict::Bad, figure)
+    }
+
+    pub(in crate::diagnosis) fn bad_if(is_bad: bool, figure: impl Into<String>) -> Self {
+        Self::new(if is_bad { Verdict::Bad } else { Verdict::Good }, figure)
+    }
+
+    pub(in crate::diagnosis) fn unknown(why: impl Into<String>) -> Self {
+        Self::new(Verdict::Unknown(why.into()), "—")
+    }
+
+    pub(in crate::diagnosis) fn not_applicable(why: impl Into<String>) -> Self {
+        Self::new(Verdict::NotApplicable(why.into()), "—")
+    }
+
+    pub(in crate::diagnosis) fn skipped(why: impl Into<String>) -> Self {
+        Self::new(Verdict::Skipped(why.into()), "—")
+    }
+
+    /// Verdict for a reading without a current value. An old value is never judged.
+    pub(in crate::diagnosis) fn unread<T>(reading: &Reading<T>) -> Self {
+        match reading.trouble() {
+            Some(Trouble::NotApplicable(why)) => Self::not_applicable(why),
+            Some(Trouble::Skipped(why)) => Self::skipped(why),
+            Some(why @ Trouble::NoPrivilege) => Self::unknown(why.to_string()).with_gap(Gap::NoPrivilege),
+            Some(why) => Self::unknown(why.to_string()),
+            None => Self::unknown("not read yet"),
+        }
+    }
+
+    /// Verdict for evidence that not every queue has.
+    pub(in crate::diagnosis) fn without<T>(reading: &Reading<T>, why: &str) -> Self {
+        if reading.is_unread() { Self::not_applicable(why) } else { Self::unread(reading) }
+    }
+
+    /// Bad above the limit. `None` inside the reading: there's nothing to measure.
+    pub(in crate::diagnosis) fn above(
+        reading: &Reading<Option<f64>>,
+        limit: f64,
+        text: fn(f64) -> String,
+    ) -> Self {
+        match reading.current() {
+            None => Self::unread(reading),
+            Some(None) => Self::good("none"),
+            Some(Some(v)) if *v > limit => {
+                Self::bad(text(*v)).because(format!("{}, limit {}", text(*v), text(limit)))
+            }
+            Some(Some(v)) if *v > limit * MARGIN => Self::new(Verdict::Near, text(*v)),
+            Some(Some(v)) => Self::good(text(*v)),
+        }
+    }
+
+    /// Bad at the limit, and above it.
+    pub(in crate::diagnosis) fn reaches(
+        reading: &Reading<f64>,
+        limit: f64,
+        text: fn(f64) -> String,
+    ) -> Self {
+        match reading.current() {
+            None => Self::unread(reading),
+            Some(v) if *v >= limit => Self::bad(text(*v)),
+            Some(v) if *v >= limit * MARGIN => Self::new(Verdict::Near, text(*v)),
+            Some(v) => Self::good(text(*v)),
+        }
+    }
+
+    /// Bad below the limit, for success rates. The `Near` margin is a tenth of the allowed failure rate.
+    pub(in crate::diagnosis) fn below(
+        reading: &Reading<Option<f64>>,
+        limit: f64,
+        text: fn(f64) -> String,
+    ) -> Self {
+        match reading.current() {
+            None => Self::unread(reading),
+            Some(None) => Self::good("none"),
+            Some(Some(v)) if *v < limit => Self::bad(text(*v)),
+            Some(Some(v)) if *v < 1.0 - (1.0 - limit) * MARGIN => Self::new(Verdict::Near, text(*v)),
+            Some(Some(v)) => Self::good(text(*v)),
+        }
+    }
+
+    /// Changes the verdict to unknown if sessions are hidden from this role, because the culprit may be among them.
+    #[must_use]
+    pub(in crate::diagnosis) fn unless_hidden(self, facts: Facts<'_>) -> Self {
+        match facts.sample.evidence.hidden.current() {
+            Some(hidden) if hidden.sessions > 0 => Self::unknown(format!(
+                "{} hidden from this role; ask for: {}",
+                counted(hidden.sessions, "session"),
+                hidden.grant()
+            ))
+            .with_gap(Gap::HiddenSessions),
+            _ => self,
+        }
+    }
+
+    /// Withdraws a verdict that all is well, if it isn't known how many jobs wait or for how long.
+    #[must_use]
+    pub(in crate::diagnosis) fn unless_blind(self, facts: Facts<'_>) -> Self {
+        match facts.blind_spot() {
+            Some(spot) if matches!(self.verdict, Verdict::Good | Verdict::Near) => Self::skipped(spot.why),
+            _ => self,
+        }
+    }
+
+    #[must_use]
+    pub(in crate::diagnosis) fn with_gap(self, gap: Gap) -> Self {
+        Self { gap: Some(gap), ..self }
+    }
+
+    /// Adds culprits, if the verdict is bad.
+    #[must_use]
+    pub(in crate::diagnosis) fn blaming(mut self, culprits: impl IntoIterator<Item = Culprit>) -> Self {
+        if self.verdict == Verdict::Bad {
+            self.culprits.extend(culprits);
+        }
+        self
+    }
+
+    #[must_use]
+    pub(in crate::diagnosis) fn because(self, detail: impl Into<String>) -> Self {
+        Self { detail: detail.into(), ..self }
+    }
+}

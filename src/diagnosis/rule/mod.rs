@@ -1,0 +1,10 @@
+//! What a finding is made of: its declaration, its verdict, its culprit and its row.
+
+pub(super) mod connections;
+pub(super) mod culprit;
+pub(super) mod failed_jobs;
+pub mod figures;
+pub(super) mod finding;
+pub(super) mod range;
+pub(super) mod since;
+pub(super) mod summary;

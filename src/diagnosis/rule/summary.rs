@@ -1,0 +1,97 @@
+//! What a finding says in a problem's row: whom it blames, the whole damage, and the jobs that a key would change.
+
+use chrono::{DateTime, Utc};
+
+use super::culprit::Culprit;
+use super::since::Since;
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{Holder, JobMatch};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Summary {
+    /// Tells the rows of one finding apart, such as a job type. Empty if the row is about the whole queue.
+    pub subject: String,
+    pub title: String,
+    /// Empty if the evidence says it all.
+    pub damage: String,
+    /// The size of the damage, to find the worst moment of a problem.
+    pub jobs: u64,
+    pub evidence: String,
+    pub error: Option<String>,
+    pub culprits: Vec<Culprit>,
+    pub stuck: Option<StuckJobs>,
+    /// The failed jobs that a retry from this row would take.
+    pub failed: Option<JobMatch>,
+    pub step: Step,
+}
+
+/// The safe next step.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Go to the list that the finding names.
+    #[default]
+    Show,
+    /// Look at the stuck jobs. Their worker may be alive.
+    Look,
+    Release,
+    Retry,
+    /// End the session with this pid. It blocks the queue, and does nothing.
+    EndSession(i32),
+    StartWorker,
+    Wake,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct StuckJobs {
+    pub ids: Vec<String>,
+    /// The one with the most jobs comes first.
+    pub holders: Vec<String>,
+    pub are_abandoned: bool,
+}
+
+impl StuckJobs {
+    /// Only these jobs, because their worker may have others that are fine.
+    pub(crate) fn to_match(&self) -> JobMatch {
+        let workers = match self.holders.as_slice() {
+            [only] if Holder::is_name(only) => Some(vec![only.clone()]),
+            _ => None,
+        };
+        JobMatch { ids: Some(self.ids.clone()), workers, live: true, ..JobMatch::default() }
+    }
+}
+
+/// A problem with its time. It has no end while it lasts.
+#[derive(Clone, Debug)]
+pub(in crate::diagnosis) struct Spell {
+    pub summary: Summary,
+    pub since: Option<Since>,
+    pub until: Option<DateTime<Utc>>,
+}
+
+/// Offers to end the culprit if it's idle in a transaction. A session that runs a statement deserves a look first.
+pub(in crate::diagnosis) fn offer_to_end(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    if let Some(Culprit::Session(pid)) = row.culprits.first()
+        && let Some(sessions) = facts.sample.sessions.current()
+        && let Some(session) = sessions.iter().find(|session| session.pid == *pid)
+        && session.state.as_deref().is_some_and(|state| state.starts_with("idle in transaction"))
+    {
+        row.step = Step::EndSession(*pid);
+    }
+    vec![row]
+}
+
+impl Summary {
+    pub(crate) fn workers(&self) -> Vec<&str> {
+        let mut names: Vec<&str> =
+            self.stuck.iter().flat_map(|stuck| &stuck.holders).map(String::as_str).collect();
+        for culprit in &self.culprits {
+            if let Culprit::Worker(name) = culprit
+                && !names.contains(&name.as_str())
+            {
+                names.push(name);
+            }
+        }
+        names.retain(|name| Holder::is_name(name));
+        names
+    }
+}

@@ -1,0 +1,207 @@
+//! The facts by which findings are judged.
+
+use std::collections::HashSet;
+
+use super::memo::Memo;
+use super::series::{Heard, Trend};
+use crate::config::Thresholds;
+use crate::model::{
+    Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
+    Trouble, WorkerRow, locker_name,
+};
+use crate::text::{age, rate};
+
+/// Snapshot of one queue. It's plain data, so replaying a recording produces the same findings.
+#[derive(Clone, Copy, Debug)]
+pub struct Facts<'a> {
+    pub sample: &'a Sample,
+    /// Figures that are read less often, if they are known yet.
+    pub backlog: Option<&'a Backlog>,
+    pub limits: &'a Thresholds,
+    /// The fallback interval of the workers, in seconds. A lease may stay expired that long.
+    pub fallback_s: f64,
+    /// Seconds since the sample arrived.
+    pub age_s: f64,
+    /// `None` if pgwake doesn't listen.
+    pub heard: Option<Heard>,
+    pub trend: Trend,
+    /// Earlier verdicts on this sample and backlog.
+    #[doc(hidden)]
+    pub memo: Option<&'a Memo>,
+}
+
+impl<'a> Facts<'a> {
+    /// Facts for a sample that has just arrived.
+    pub fn new(
+        sample: &'a Sample,
+        backlog: Option<&'a Backlog>,
+        limits: &'a Thresholds,
+        fallback_s: f64,
+    ) -> Self {
+        Self {
+            sample,
+            backlog,
+            limits,
+            fallback_s,
+            age_s: 0.0,
+            heard: None,
+            trend: Trend::default(),
+            memo: None,
+        }
+    }
+
+    /// Seconds without a new sample before the figures count as stale. Grows with the sampling interval.
+    pub fn longest_pause_s(&self) -> f64 {
+        self.sample.cost.longest_pause_s(self.limits.stale_s)
+    }
+
+    /// Seconds by which this standby lags behind its primary, if that's too long.
+    pub(in crate::diagnosis) fn lag_s(&self) -> Option<f64> {
+        self.sample.evidence.behind.current().copied().filter(|behind| *behind > self.longest_pause_s())
+    }
+
+    /// Why the sample is out of date, or `None` if it's current.
+    pub(in crate::diagnosis) fn staleness(&self) -> Option<String> {
+        let is_old = self.age_s > self.longest_pause_s();
+        let no_sample = is_old.then(|| format!("no sample for {}", age(self.age_s)));
+        no_sample.or_else(|| Some(format!("this standby is {} behind", age(self.lag_s()?.floor()))))
+    }
+
+    pub(in crate::diagnosis) fn marked(&self, mark: SessionMark) -> impl Iterator<Item = &'a Session> {
+        self.sample.sessions.current().into_iter().flatten().filter(move |s| s.marks.contains(&mark))
+    }
+
+    /// The session with this mark whose transaction is the oldest, and its age in seconds.
+    pub(in crate::diagnosis) fn longest_of(&self, mark: SessionMark) -> Option<(&'a Session, f64)> {
+        let open = |s: &'a Session| Some((s, s.transaction_age?));
+        self.marked(mark).filter_map(open).max_by(|a, b| a.1.total_cmp(&b.1))
+    }
+
+    pub(in crate::diagnosis) fn pauses(&self) -> &'a [Pause] {
+        self.sample.pauses.value().map_or(&[], Vec::as_slice)
+    }
+
+    /// Expired leases whose jobs aren't paused.
+    pub(in crate::diagnosis) fn expired_leases(&self) -> impl Iterator<Item = &'a Lease> {
+        let (at, pauses) = (self.sample.taken_at, self.pauses());
+        let leases = self.sample.leases.current().into_iter().flatten();
+        leases.filter(move |l| l.has_lapsed(at) && !pauses.iter().any(|pause| pause.covers(&l.job_type)))
+    }
+
+    /// Ready jobs and expired leases, which a worker would claim now.
+    pub(in crate::diagnosis) fn due(&self) -> Option<u64> {
+        let c = &self.sample.counts;
+        let expired = self.expired()?;
+        let is_paused = !self.pauses().is_empty() && self.sample.leases.is_current();
+        Some(c.ready.current()? + if is_paused { self.expired_leases().count() as u64 } else { expired })
+    }
+
+    /// Seconds that a ready job is known to have waited. It proves no absence: see [`Facts::blind_spot`].
+    pub(in crate::diagnosis) fn oldest(&self) -> f64 {
+        self.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0)
+    }
+
+    /// `1,204 ready, the oldest for 4m12s`.
+    pub(in crate::diagnosis) fn waiting(&self) -> String {
+        let ready = quantity(&self.sample.counts.ready).unwrap_or_else(|| "—".to_owned());
+        match self.oldest() {
+            oldest if oldest > 0.0 => {
+                let mark = self.sample.vitals.oldest_ready.quality().mark();
+                format!("{ready} ready, the oldest for {mark}{}", age(oldest))
+            }
+            _ => format!("{ready} ready"),
+        }
+    }
+
+    /// `12/s`, `≥12/s` or `—`, for a rate of finished jobs.
+    pub(in crate::diagnosis) fn done_text(&self, done: Option<f64>) -> String {
+        let mark = if self.sample.flow.done.is_bound() { "≥" } else { "" };
+        done.map_or_else(|| "—".to_owned(), |done| format!("{mark}{}", rate(done)))
+    }
+
+    /// Live workers: their heartbeat is recent, and their session isn't known to have ended.
+    pub(in crate::diagnosis) fn workers(&self) -> Option<Vec<&'a WorkerRow>> {
+        let at = self.sample.taken_at;
+        Some(self.sample.workers.current()?.iter().filter(|w| w.is_alive(at)).collect())
+    }
+
+    /// Whether this is somebody else's queue, whose workers don't report to pgwake.
+    pub(in crate::diagnosis) fn reports_no_workers(&self) -> bool {
+        let workers = &self.sample.workers;
+        matches!(workers.trouble(), Some(Trouble::NotApplicable(_)))
+            || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
+    }
+
+    /// Number of unexpired leases, excluding leases of workers known to be dead.
+    pub(in crate::diagnosis) fn at_work(&self) -> Option<u64> {
+        let c = &self.sample.counts;
+        let live = c.running.current()?.saturating_sub(self.expired()?);
+        let holders = self.sample.holders.current().into_iter().flatten();
+        let gone = self.gone_names();
+        let of_gone: u64 =
+            holders.filter(|h| gone.contains(h.name.as_str())).map(|h| h.held - h.expired).sum();
+        Some(live.saturating_sub(of_gone))
+    }
+
+    /// Leases that are known to have expired. A lease without an end never is.
+    fn expired(&self) -> Option<u64> {
+        let s = self.sample;
+        s.counts.expired.current().copied().or(s.ways.lacks_lease_ends.then_some(0))
+    }
+
+    /// Whether jobs can't be claimed because of a lock or a read-only server.
+    pub(in crate::diagnosis) fn is_blocked(&self) -> bool {
+        let e = &self.sample.evidence;
+        e.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some())
+            || e.table_locks.current().is_some_and(|locks| locks.iter().any(TableLock::lasts))
+            || e.read_only.current() == Some(&true)
+            || self.sample.notify_lock.current().is_some_and(NotifyLock::is_stuck)
+    }
+
+    /// Whether no job is running and none finished recently. If there are too many jobs to count, the completion rate
+    /// is unknown, and it's enough that nothing has run for a while.
+    pub(in crate::diagnosis) fn is_idle(&self) -> bool {
+        let waits = &self.sample.evidence.idle_waits;
+        let is_done = self.sample.flow.done.current().map(|done| *done <= 0.0);
+        let is_quiet = is_done.or_else(|| waits.current().map(|share| *share >= 1.0));
+        self.at_work() == Some(0) && is_quiet == Some(true)
+    }
+
+    /// Workers that once sent heartbeats but are now dead.
+    pub(in crate::diagnosis) fn gone_workers(&self) -> impl Iterator<Item = &'a WorkerRow> {
+        let at = self.sample.taken_at;
+        self.sample.workers.current().into_iter().flatten().filter(move |w| !w.is_alive(at))
+    }
+
+    /// The names for which [`Facts::is_gone`] holds. Asking that for each of hundreds of workers is slow.
+    pub(in crate::diagnosis) fn gone_names(&self) -> HashSet<&'a str> {
+        let (others, at) =
+            (self.sample.library_workers.current().into_iter().flatten(), self.sample.taken_at);
+        let mut gone: HashSet<&str> =
+            others.clone().filter(|w| !w.is_alive(at)).map(|w| w.name.as_str()).collect();
+        others.filter(|w| w.is_alive(at)).for_each(|w| _ = gone.remove(w.name.as_str()));
+        gone.extend(self.gone_workers().map(|w| w.name.as_str()));
+        gone
+    }
+
+    pub(in crate::diagnosis) fn is_gone(&self, worker: &str) -> bool {
+        let mut own = self.sample.workers.current().into_iter().flatten();
+        let others = self.sample.library_workers.current().into_iter().flatten();
+        own.any(|w| w.name == worker && !w.is_alive(self.sample.taken_at))
+            || others.filter(|w| w.name == worker).map(|w| w.is_alive(self.sample.taken_at)).max()
+                == Some(false)
+    }
+}
+
+/// `pid 71 (psql), idle in transaction for 4m12s`.
+pub(in crate::diagnosis) fn describe_locker(locker: &RowLocker) -> String {
+    let name = locker_name(locker.pid, locker.prepared.as_ref(), &locker.application);
+    let state = locker.state.as_ref().map_or_else(String::new, |state| format!(", {state}"));
+    let lasted = locker.seconds.map_or_else(String::new, |s| format!(" for {}", age(s)));
+    format!("{name}{state}{lasted}")
+}
+
+/// A count with its quality: `1,204`, `≥10,000`, `~400`.
+pub(in crate::diagnosis) fn quantity(reading: &Reading<u64>) -> Option<String> {
+    Some(reading.quality().count(*reading.current()?))
+}

@@ -1,0 +1,53 @@
+//! When a backlog that shrinks will be gone.
+
+use super::facts::Facts;
+use crate::model::Quality;
+
+/// Arrival and completion rates that differ by less than this share count as equal.
+const NOISE: f64 = 0.05;
+
+impl Facts<'_> {
+    /// `empty in ~3m`. `None` unless the backlog shrinks.
+    pub(in crate::diagnosis) fn forecast(&self) -> Option<String> {
+        let (now, longer, ready) = (self.trend.now, self.trend.longer, &self.sample.counts.ready);
+        // Other jobs may flow past the ones that wait. A count at its limit doesn't show that the backlog shrinks.
+        let is_backlog = self.oldest() > self.shortest_patience(None);
+        let stays = is_backlog && !self.trend.has_shrunk && ready.quality() == Quality::Exact;
+        // The rate of a large table is an average over a long time, so it outlasts the workers.
+        let has_stopped = self.sample.survey.is_some() && self.standstill().is_some();
+        if stays || has_stopped || self.trend.ready_growth.is_some_and(|growth| growth > 0.0) {
+            return None;
+        }
+        // The longer average may be from before the backlog, when little was done.
+        let is_shrinking =
+            |done: f64, arrived: f64| (done - arrived > NOISE * done).then_some(done - arrived);
+        let by_now = is_shrinking(now.done?, now.arrived?)?;
+        let by_longer =
+            longer.done.zip(longer.arrived).and_then(|(done, arrived)| is_shrinking(done, arrived));
+        let seconds = *ready.current()? as f64 / by_longer.filter(|_| self.trend.is_long).unwrap_or(by_now);
+        Some(match (ready.is_bound(), self.sample.flow.done.is_bound()) {
+            (true, true) => "shrinks".to_owned(),
+            (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
+            (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
+        })
+    }
+}
+
+/// Rounds a forecast coarsely so that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. If the job count is
+/// only a lower bound, the forecast gets a `≥` and is rounded down.
+fn roughly(seconds: f64, exact: bool) -> String {
+    let (mark, round): (_, fn(f64) -> f64) = if exact { ("~", f64::ceil) } else { ("≥", f64::floor) };
+    // Rounding up would add too much to hours and days.
+    let round = if exact && seconds >= 3600.0 { f64::round } else { round };
+    let steps = |by: f64| round(seconds / by) * by;
+    match seconds {
+        ..10.0 if exact => "<10s".to_owned(),
+        ..10.0 => format!("{mark}{:.0}s", steps(1.0)),
+        _ if steps(10.0) < 60.0 => format!("{mark}{:.0}s", steps(10.0)),
+        _ if steps(60.0) < 600.0 => format!("{mark}{:.0}m", steps(60.0) / 60.0),
+        _ if steps(300.0) < 3600.0 => format!("{mark}{:.0}m", steps(300.0) / 60.0),
+        _ if exact && steps(1800.0) < 10_800.0 => format!("{mark}{}h", steps(1800.0) / 3600.0),
+        _ if steps(3600.0) < 86_400.0 => format!("{mark}{:.0}h", steps(3600.0) / 3600.0),
+        _ => format!("{mark}{:.0}d", steps(86_400.0) / 86_400.0),
+    }
+}

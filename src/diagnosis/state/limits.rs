@@ -1,0 +1,174 @@
+//! How long jobs may wait and run: by the user's limits, and by the queue's own past.
+
+use super::facts::Facts;
+use crate::config::Thresholds;
+use crate::model::{Lease, TypeCount};
+
+/// Shares of the limit for the oldest ready job. With the default of 60 s they are 10, 15 and 36 s.
+/// No wait shorter than this is a problem, however quick the queue usually is.
+const SHORTEST_WAIT: f64 = 1.0 / 6.0;
+/// The same for the time that a job runs.
+const SHORTEST_RUN: f64 = 0.25;
+/// Without a past to compare with, workers may poll this rarely.
+const UNKNOWN_WAIT: f64 = 0.6;
+
+/// The usual run time of a type is known after this many runs on record, or [`SEEN_RUNS`] that pgwake saw itself.
+const RECORDED_RUNS: u64 = 5;
+const SEEN_RUNS: u64 = 3;
+/// A job is far too long if it has run this many times as long as any before it.
+const FAR_LONGER: f64 = 5.0;
+
+/// The wait that's closest to its limit, or furthest beyond it.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) struct Lateness<'a> {
+    pub seconds: f64,
+    pub limit_s: f64,
+    /// `None` unless types have limits of their own.
+    pub job_type: Option<&'a str>,
+}
+
+impl<'a> Facts<'a> {
+    /// How long a due job of this type may wait, or one of any type.
+    pub(in crate::diagnosis) fn wait_limit(&self, job_type: Option<&str>) -> f64 {
+        let own = self.sample.ways.limit(job_type, |limits| limits.oldest_ready_s);
+        own.unwrap_or(self.limits.oldest_ready_s)
+    }
+
+    pub(in crate::diagnosis) fn has_type_limits(&self) -> bool {
+        self.sample.ways.limits.iter().any(|limits| limits.job_type.is_some())
+    }
+
+    pub(in crate::diagnosis) fn lateness(&self) -> Lateness<'a> {
+        let whole = Lateness { seconds: self.oldest(), limit_s: self.wait_limit(None), job_type: None };
+        if !self.has_type_limits() {
+            return whole;
+        }
+        let of_type = |of: &'a TypeCount| Lateness {
+            seconds: of.edge.unwrap_or(0.0).min(whole.seconds),
+            limit_s: self.wait_limit(Some(&of.job_type)),
+            job_type: Some(&of.job_type),
+        };
+        let share = |late: &Lateness<'_>| late.seconds / late.limit_s;
+        self.ready_types().map(of_type).max_by(|a, b| share(a).total_cmp(&share(b))).unwrap_or(whole)
+    }
+
+    /// The limits of this queue. The age of the oldest ready job passes its limit just when some type is late.
+    pub(crate) fn thresholds(&self) -> Thresholds {
+        let late = self.lateness();
+        let stretch = if late.seconds > 0.0 { self.oldest() / late.seconds } else { 1.0 };
+        Thresholds { oldest_ready_s: late.limit_s * stretch, ..*self.limits }
+    }
+
+    /// The types that have ready jobs and aren't paused.
+    pub(in crate::diagnosis) fn ready_types(&self) -> impl Iterator<Item = &'a TypeCount> {
+        let (ready, pauses) = (self.backlog.and_then(|backlog| backlog.ready.current()), self.pauses());
+        let types = ready.into_iter().flat_map(|ready| &ready.types);
+        types.filter(move |of| !pauses.iter().any(|pause| pause.covers(&of.job_type)))
+    }
+
+    /// Whether the user has said that workers start only when there's work.
+    pub(in crate::diagnosis) fn starts_on_demand(&self, job_type: Option<&str>) -> bool {
+        self.sample.ways.limit(job_type, |limits| limits.on_demand) == Some(true)
+    }
+
+    /// How long a due job may wait before that's unusual. `longest` is the longest such wait in the past.
+    pub(in crate::diagnosis) fn patience(&self, job_type: Option<&str>, longest: Option<f64>) -> f64 {
+        let limit = self.wait_limit(job_type);
+        match longest {
+            _ if self.starts_on_demand(job_type) => limit,
+            Some(longest) => (longest * 2.0 + 2.0).clamp(limit * SHORTEST_WAIT, limit),
+            None => limit * UNKNOWN_WAIT,
+        }
+    }
+
+    /// The shortest wait that can be a problem.
+    pub(in crate::diagnosis) fn shortest_patience(&self, job_type: Option<&str>) -> f64 {
+        self.patience(job_type, Some(0.0))
+    }
+
+    /// The longest time that a job of this type took lately, and whether enough of them ran to call that usual.
+    pub(in crate::diagnosis) fn longest_run(&self, job_type: &str) -> Option<(f64, bool)> {
+        let activity = &self.sample.activity;
+        let recorded = activity.attempts.value().and_then(|attempts| attempts.of_type(job_type));
+        let seen = activity.pace.iter().flat_map(|pace| &pace.runs).find(|runs| runs.job_type == job_type);
+        let is_usual = recorded.is_some_and(|of| of.runs >= RECORDED_RUNS)
+            || seen.is_some_and(|seen| seen.runs >= SEEN_RUNS);
+        let all =
+            recorded.and_then(|of| of.longest_run_s).into_iter().chain(seen.map(|seen| seen.longest_s));
+        Some((all.max_by(f64::total_cmp)?, is_usual))
+    }
+
+    pub(crate) fn usual_run(&self, job_type: &str) -> Option<f64> {
+        if let Some((seconds, true)) = self.longest_run(job_type) {
+            return Some(seconds);
+        }
+        // Where finished jobs have no start, none has run for longer than from its due time to its end.
+        let recorded = self.sample.activity.attempts.value()?.of_type(job_type)?;
+        if recorded.runs > 0 || recorded.outcomes.last_minute.succeeded < RECORDED_RUNS {
+            return None;
+        }
+        recorded.longest_wait_s.filter(|seconds| *seconds > 0.0)
+    }
+
+    /// Whether enough jobs of any type have ended to show that jobs do end here.
+    pub(in crate::diagnosis) fn has_any_past(&self) -> bool {
+        let activity = &self.sample.activity;
+        let mut recorded = activity.attempts.value().into_iter().flat_map(|attempts| &attempts.types);
+        let seen: u64 = activity.pace.iter().flat_map(|pace| &pace.runs).map(|seen| seen.runs).sum();
+        // A table may have the ends of jobs without their starts.
+        seen >= SEEN_RUNS
+            || recorded
+                .any(|of| of.runs >= RECORDED_RUNS || of.runs == 0 && of.outcomes.last_success_s.is_some())
+    }
+
+    pub(in crate::diagnosis) fn run_limit(&self, job_type: &str) -> Option<f64> {
+        self.sample.ways.limit(Some(job_type), |limits| limits.longest_run_s)
+    }
+
+    /// The shortest run that can be a problem.
+    pub(in crate::diagnosis) fn shortest_long_run(&self) -> f64 {
+        self.lateness().limit_s * SHORTEST_RUN
+    }
+
+    /// After how many seconds a job of this type takes far too long. `None` without a limit or a past.
+    pub(crate) fn overlong_after(&self, job_type: &str) -> Option<f64> {
+        let by_past = || Some((self.usual_run(job_type)? * FAR_LONGER).max(self.shortest_long_run()));
+        self.run_limit(job_type).or_else(by_past)
+    }
+
+    /// The same for a job that keeps others waiting. Then a single earlier run is enough to compare with.
+    pub(in crate::diagnosis) fn overlong_for_others(&self, job_type: &str) -> Option<f64> {
+        let by_past = || Some((self.longest_run(job_type)?.0 * FAR_LONGER).max(self.shortest_long_run()));
+        self.run_limit(job_type).or_else(by_past)
+    }
+
+    /// How long a worker may keep a row lock that it has held for `held_s`. The job may be of any type that was due by then.
+    pub(in crate::diagnosis) fn lock_limit(&self, held_s: f64) -> f64 {
+        let read_at = self.backlog.and_then(|backlog| backlog.ready.at());
+        let read_ago_s = read_at.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
+        let attempts = self.sample.activity.attempts.value();
+        let mut limits = Vec::new();
+        for of in self.ready_types() {
+            // Figures from before the lock may lack its job. The two ages may be measured a second apart.
+            if read_ago_s > held_s || of.edge.is_some_and(|waited_s| waited_s + read_ago_s + 1.0 < held_s) {
+                continue;
+            }
+            let mut limit = self.wait_limit(Some(&of.job_type));
+            // Without a start time, the recorded wait includes the run.
+            if let Some(usual_s) = attempts.and_then(|all| all.of_type(&of.job_type)?.longest_wait_s) {
+                limit = limit.min((usual_s * FAR_LONGER).max(self.shortest_long_run()));
+            }
+            limits.push(self.run_limit(&of.job_type).unwrap_or(limit));
+        }
+        limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.wait_limit(None))
+    }
+
+    pub(in crate::diagnosis) fn leases(&self) -> &'a [Lease] {
+        self.sample.leases.current().map_or(&[], Vec::as_slice)
+    }
+
+    /// Seconds since the lease began, if the table says.
+    pub(in crate::diagnosis) fn held_s(&self, lease: &Lease) -> Option<f64> {
+        Some((self.sample.taken_at - lease.since?).as_seconds_f64())
+    }
+}

@@ -1,0 +1,409 @@
+//! A bounded history of figures, with gaps kept as gaps.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::claimed::{ClaimParts, RunningJobs};
+use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
+
+/// Number of points to keep: an hour at one sample per second, about 700 kB.
+const KEEP: usize = 3600;
+
+/// Rates are averages over this time.
+const RATE_SPAN: Duration = Duration::from_secs(10);
+
+/// The rebuilt backlog may differ from the first sample by this share, or by this many jobs.
+const JUMP_SHARE: f64 = 0.25;
+const JUMP_JOBS: f64 = 500.0;
+
+/// A queue counts as silent if jobs arrived within this window but no wake-up did.
+const HEARD_SPAN: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Curve {
+    Arrived,
+    Done,
+    Failed,
+    /// Age of the oldest ready job, seconds; 0 when nothing is ready.
+    OldestReady,
+    WakeUps,
+    Ready,
+    /// Jobs claimed per second.
+    Claimed,
+    /// Growth of the running jobs per second.
+    RunningGrowth,
+    /// Leases per second that were seen to begin.
+    NewLeases,
+}
+
+/// The figures of one sample. A figure without a current reading is `None`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Point {
+    /// Arrival, by the monotonic clock.
+    at: Duration,
+    /// How long this point stays valid if no newer point follows.
+    lasts: Duration,
+    values: [Option<f64>; 9],
+    /// The difference of two estimates says nothing about growth.
+    is_ready_exact: bool,
+    /// Whether the samples just before had jobs and no wake-up. A lone wake-up, such as a health check, doesn't end that.
+    follows_silence: bool,
+}
+
+impl Point {
+    fn is_silent(&self) -> bool {
+        self.values[Curve::WakeUps as usize].is_some_and(|wake_ups| wake_ups == 0.0 || self.follows_silence)
+    }
+
+    fn has_unannounced_jobs(&self) -> bool {
+        self.values[Curve::WakeUps as usize] == Some(0.0)
+            && self.values[Curve::Arrived as usize] > Some(0.0)
+    }
+
+    fn oldest_ready(&self) -> Option<f64> {
+        self.values[Curve::OldestReady as usize]
+    }
+
+    fn exact_ready(&self) -> Option<f64> {
+        if self.is_ready_exact { self.values[Curve::Ready as usize] } else { None }
+    }
+}
+
+/// Growth came at once if one sample brought this share of it.
+const AT_ONCE: f64 = 0.8;
+
+/// The time over which [`Trend::longer`] is averaged.
+pub(in crate::diagnosis) const TREND_SPAN: Duration = Duration::from_secs(30);
+
+/// Shorter than [`RATE_SPAN`], so that a burst that's still in the rate of arrivals doesn't count as growth.
+const GROWTH_SPAN: Duration = Duration::from_secs(7);
+/// How far back [`Heard::was_heard`] looks.
+const WAS_HEARD_SPAN: Duration = Duration::from_secs(300);
+/// After this many samples with jobs and without a wake-up, one wake-up proves nothing.
+const SILENT_SAMPLES: usize = 4;
+/// The number of samples in [`Heard::wait_before_s`].
+const BEFORE_SILENCE: usize = 30;
+/// How far back [`Heard::wait_since_s`] looks.
+const SILENT_WAIT_SPAN: Duration = Duration::from_secs(120);
+
+/// Jobs per second.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Rates {
+    pub arrived: Option<f64>,
+    pub done: Option<f64>,
+    pub failed: Option<f64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Trend {
+    /// As every screen shows them.
+    pub now: Rates,
+    pub longer: Rates,
+    /// Whether the samples go back as far as `longer` should.
+    pub is_long: bool,
+    /// By how many jobs the ready ones have grown in the last few seconds, if the samples go back that far.
+    pub ready_growth: Option<f64>,
+    /// Whether fewer jobs are ready than a few seconds ago, or than in the first sample.
+    pub has_shrunk: bool,
+    /// Whether nearly all of the recent growth came at once.
+    pub is_burst: bool,
+}
+
+/// Summary of the wake-ups that pgwake recently received for a queue.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Heard {
+    pub per_second: f64,
+    /// Whether jobs arrived without a wake-up.
+    pub is_silent: bool,
+    /// Peak age of the oldest ready job in the recent samples. A fallback scan may have just claimed that job.
+    pub longest_wait_s: f64,
+    /// Whether the queue is silent now, but had wake-ups in the last minutes.
+    pub was_heard: bool,
+    /// While the queue is silent: the mean age of the oldest ready job in the samples before the last wake-up.
+    pub wait_before_s: Option<f64>,
+    /// While the queue is silent: the peak age of the oldest ready job in the last minutes of that silence.
+    pub wait_since_s: f64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Series {
+    points: VecDeque<Point>,
+    running: RunningJobs,
+    /// The rates that the newest sample has from the table's own times.
+    of_table: Option<TableRates>,
+    /// The time before the first point, and when it was read (monotonic).
+    past: Option<(Arc<Reading<Rebuilt>>, Duration)>,
+}
+
+/// One column of a chart.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Column {
+    pub value: Option<f64>,
+    /// Whether it's from before the first sample, and was rebuilt from the table.
+    pub is_rebuilt: bool,
+}
+
+impl Series {
+    pub(crate) fn set_past(&mut self, past: Reading<Rebuilt>, at: Duration) {
+        self.past = Some((Arc::new(past), at));
+    }
+
+    pub(crate) fn past(&self) -> Option<&Reading<Rebuilt>> {
+        self.past.as_ref().map(|(past, _)| past.as_ref())
+    }
+
+    /// Seconds that a chart could fill, from samples and from the table.
+    pub(crate) fn known_s(&self, now: Duration) -> f64 {
+        let past = self.past.as_ref().and_then(|(past, at)| {
+            let length = Some(past.value()?.length_s()).filter(|length| *length > 0.0)?;
+            Some(length + now.as_secs_f64() - at.as_secs_f64())
+        });
+        self.length(now).as_secs_f64().max(past.unwrap_or(0.0))
+    }
+
+    /// [`Series::columns`], with the time before the first sample filled from the table.
+    pub(crate) fn chart(
+        &self,
+        curve: Curve,
+        columns: usize,
+        width: Duration,
+        now: Duration,
+    ) -> Vec<Column> {
+        let first = self.points.front().map_or(now, |first| first.at).as_secs_f64();
+        let width_s = width.as_secs_f64().max(0.001);
+        let newest = (now.as_secs_f64() / width_s).floor();
+        let column = |(at, value): (usize, Option<f64>)| {
+            let from = (newest - (columns - 1 - at) as f64) * width_s;
+            let is_before = value.is_none() && from < first;
+            let rebuilt = is_before.then(|| self.rebuilt(curve, from, from + width_s)).flatten();
+            Column { value: value.or(rebuilt), is_rebuilt: rebuilt.is_some() }
+        };
+        self.columns(curve, columns, width, now).into_iter().enumerate().map(column).collect()
+    }
+
+    /// The value of `curve` between two monotonic times, which are negative before the program started.
+    fn rebuilt(&self, curve: Curve, from: f64, to: f64) -> Option<f64> {
+        let (past, at) = self.past.as_ref()?;
+        let stretch_of = |time: f64| (at.as_secs_f64() - time).max(0.0) / Stretch::SECONDS;
+        let (first, end) = (stretch_of(to) as usize, stretch_of(from).ceil() as usize);
+        let stretches = past.value()?.stretches.iter().take(end).skip(first);
+        let of: fn(&Stretch) -> Option<u64> = match curve {
+            Curve::Ready if !self.past_meets_present() => return None,
+            Curve::Ready => return stretches.filter_map(|s| s.waiting).max().map(|jobs| jobs as f64),
+            Curve::Arrived => |s| s.arrived,
+            Curve::Done => |s| s.done,
+            Curve::Failed => |s| s.failed,
+            _ => return None,
+        };
+        mean(&stretches.filter_map(of).map(|jobs| jobs as f64 / Stretch::SECONDS).collect::<Vec<_>>())
+    }
+
+    /// Whether the rebuilt backlog ends about where the first sample begins. If not, the two count different jobs, and
+    /// the chart would jump at the moment when pgwake started.
+    fn past_meets_present(&self) -> bool {
+        let (Some((past, read_at)), Some(first)) = (&self.past, self.points.front()) else { return true };
+        let stretch = (read_at.saturating_sub(first.at).as_secs_f64() / Stretch::SECONDS) as usize;
+        let rebuilt = past.value().and_then(|past| past.stretches.get(stretch)?.waiting);
+        match (rebuilt, first.values[Curve::Ready as usize]) {
+            (Some(rebuilt), Some(live)) => {
+                (rebuilt as f64 - live).abs() <= (live * JUMP_SHARE).max(JUMP_JOBS)
+            }
+            _ => true,
+        }
+    }
+
+    /// Adds the current readings of a sample that arrived at `at`. `wakeups` is the number of wake-ups per second since
+    /// the previous sample.
+    pub fn push(&mut self, sample: &Sample, wakeups: Option<f64>, at: Duration) {
+        // If no job is ready, the age is zero, not unknown.
+        let oldest = sample.vitals.oldest_ready.current().map(|o| o.unwrap_or(0.0));
+        let claims = self.running.add(sample);
+        let point = Point {
+            follows_silence: self.ends_in_silence(),
+            at,
+            lasts: Duration::from_millis(sample.cost.effective_ms.max(200)).mul_f64(2.5),
+            values: [
+                sample.flow.arrived.current().copied(),
+                sample.flow.done.current().copied(),
+                sample.flow.failed.current().copied(),
+                oldest,
+                wakeups,
+                sample.counts.ready.current().map(|n| *n as f64),
+                claims.claimed(),
+                claims.running_growth,
+                claims.new_leases,
+            ],
+            is_ready_exact: sample.counts.ready.exact_value().is_some(),
+        };
+        if self.points.len() == KEEP {
+            self.points.pop_front();
+        }
+        self.points.push_back(point);
+        self.of_table = sample.table_rates();
+    }
+
+    pub(in crate::diagnosis) fn forget_before(&mut self, at: Duration) {
+        self.points.retain(|p| p.at >= at);
+    }
+
+    pub fn forget_after(&mut self, at: Duration) {
+        self.points.retain(|p| p.at <= at);
+        self.of_table = None;
+    }
+
+    /// Splits `curve` into `columns` buckets of length `width`, ending at `now`. An empty bucket repeats the previous
+    /// point while that point is valid (`Point::lasts`), and is a gap after that. Buckets are aligned to multiples of
+    /// `width`, so the chart scrolls by whole columns.
+    pub fn columns(
+        &self,
+        curve: Curve,
+        columns: usize,
+        width: Duration,
+        now: Duration,
+    ) -> Vec<Option<f64>> {
+        let width = width.max(Duration::from_millis(1));
+        let column = |ago: usize| {
+            let from = width
+                * u32::try_from((now.as_nanos() / width.as_nanos()).checked_sub(ago as u128)?).ok()?;
+            let first = self.points.partition_point(|p| p.at < from);
+            let points = self.points.range(first..).take_while(|p| p.at < from + width);
+            let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
+            if !known.is_empty() {
+                let largest = known.iter().copied().fold(f64::MIN, f64::max);
+                let is_bad = matches!(curve, Curve::OldestReady | Curve::Ready);
+                return if is_bad { Some(largest) } else { mean(&known) };
+            }
+            let before = self.points.get(first.checked_sub(1)?)?;
+            let next = self.points.get(first).map_or(Duration::MAX, |next| next.at);
+            before.values[curve as usize].filter(|_| next.min(before.at + before.lasts) > from)
+        };
+        (0..columns).rev().map(column).collect()
+    }
+
+    /// Age of the oldest point.
+    pub fn length(&self, now: Duration) -> Duration {
+        self.points.front().map_or(Duration::ZERO, |first| now.saturating_sub(first.at))
+    }
+
+    /// Jobs per second as every screen shows them.
+    pub fn rate(&self, curve: Curve, now: Duration) -> Option<f64> {
+        let counted = self.mean(curve, RATE_SPAN, now)?;
+        Some(match (self.of_table, curve) {
+            (Some(table), Curve::Done) if table.is_whole => table.done,
+            (Some(table), Curve::Failed) if table.is_whole => table.failed,
+            // A few samples miss jobs that end rarely.
+            (Some(table), Curve::Done) if self.length(now) < RATE_SPAN => counted.max(table.done),
+            _ => counted,
+        })
+    }
+
+    /// Jobs claimed per second, by the rates that every screen shows. `sample` is the newest.
+    pub(crate) fn claimed(&self, sample: &Sample, now: Duration) -> Reading<f64> {
+        let parts = ClaimParts {
+            done: self.rate(Curve::Done, now),
+            failed: self.rate(Curve::Failed, now),
+            running_growth: self.rate(Curve::RunningGrowth, now),
+            new_leases: self.rate(Curve::NewLeases, now),
+        };
+        match parts.claimed() {
+            Some(rate) if parts.done.is_none() || sample.flow.done.is_bound() => {
+                Reading::at_least(rate, sample.taken_at)
+            }
+            Some(rate) => Reading::estimate(rate, sample.taken_at),
+            None => sample.flow.done.trouble().cloned().map(Reading::unknown).unwrap_or_default(),
+        }
+    }
+
+    pub fn trend(&self, now: Duration) -> Trend {
+        let rates = |of: &dyn Fn(Curve) -> Option<f64>| Rates {
+            arrived: of(Curve::Arrived),
+            done: of(Curve::Done),
+            failed: of(Curve::Failed),
+        };
+        let earlier = self.points.iter().rev().find(|point| point.at + GROWTH_SPAN <= now);
+        Trend {
+            now: rates(&|curve| self.rate(curve, now)),
+            longer: rates(&|curve| self.mean(curve, TREND_SPAN, now)),
+            is_long: self.length(now) >= TREND_SPAN,
+            ready_growth: earlier.and_then(|earlier| self.ready_growth(earlier)),
+            has_shrunk: earlier
+                .or(self.points.front())
+                .and_then(|from| self.ready_growth(from))
+                .is_some_and(|jobs| jobs < 0.0),
+            is_burst: self.is_burst(now),
+        }
+    }
+
+    fn is_burst(&self, now: Duration) -> bool {
+        let mut growth = 0.0;
+        let mut largest: f64 = 0.0;
+        let newest_first = self.points.iter().rev();
+        for (step, (later, earlier)) in newest_first.clone().zip(newest_first.skip(1)).enumerate() {
+            let (Some(is), Some(was)) = (later.exact_ready(), earlier.exact_ready()) else { return false };
+            growth += is - was;
+            largest = largest.max(is - was);
+            if step > 0 && earlier.at + RATE_SPAN <= now {
+                return largest > 0.0 && largest >= growth * AT_ONCE;
+            }
+        }
+        false
+    }
+
+    fn ready_growth(&self, earlier: &Point) -> Option<f64> {
+        Some(self.points.back()?.exact_ready()? - earlier.exact_ready()?)
+    }
+
+    /// Recent wake-ups. `None` if pgwake wasn't listening during the last two samples, or if those samples are stale.
+    pub fn heard(&self, now: Duration) -> Option<Heard> {
+        self.points.back().filter(|newest| newest.at + newest.lasts >= now)?;
+        let is_recent = |(i, p): &(usize, &Point)| *i < 2 || p.at + HEARD_SPAN >= now;
+        let newest = self.points.iter().rev().enumerate().take_while(is_recent).map(|(_, point)| point);
+        let recent: Vec<&Point> =
+            newest.take_while(|p| p.values[Curve::WakeUps as usize].is_some()).collect();
+        let all = |curve: Curve| recent.iter().filter_map(move |p| p.values[curve as usize]);
+        let per_second = all(Curve::WakeUps).sum::<f64>() / recent.len() as f64;
+        // A single job may be counted one sample before its wake-up, or after it.
+        let had_jobs = all(Curve::Arrived).filter(|jobs| *jobs > 0.0).count() > 1;
+        let is_silent = had_jobs && recent.iter().all(|point| point.is_silent());
+        (recent.len() > 1).then_some(Heard {
+            per_second,
+            is_silent,
+            wait_before_s: if is_silent { self.wait_before_silence() } else { None },
+            wait_since_s: if is_silent { self.longest_wait_in_silence(now) } else { 0.0 },
+            was_heard: is_silent
+                && self.mean(Curve::WakeUps, WAS_HEARD_SPAN, now).is_some_and(|mean| mean > 0.0),
+            longest_wait_s: all(Curve::OldestReady).fold(0.0, f64::max),
+        })
+    }
+
+    fn ends_in_silence(&self) -> bool {
+        self.points.len() >= SILENT_SAMPLES
+            && self.points.iter().rev().take(SILENT_SAMPLES).all(Point::has_unannounced_jobs)
+    }
+
+    fn wait_before_silence(&self) -> Option<f64> {
+        let mut before = self.points.iter().rev().skip_while(|point| point.is_silent()).peekable();
+        // Wake-ups may have come while pgwake wasn't listening.
+        before.peek()?.values[Curve::WakeUps as usize]?;
+        let waits: Vec<f64> = before.take(BEFORE_SILENCE).filter_map(Point::oldest_ready).collect();
+        mean(&waits)
+    }
+
+    fn longest_wait_in_silence(&self, now: Duration) -> f64 {
+        let is_recent = |point: &&Point| point.is_silent() && point.at + SILENT_WAIT_SPAN >= now;
+        self.points.iter().rev().take_while(is_recent).filter_map(Point::oldest_ready).fold(0.0, f64::max)
+    }
+
+    /// The mean of `curve` over the last `span`, or `None` if there are no values.
+    pub fn mean(&self, curve: Curve, span: Duration, now: Duration) -> Option<f64> {
+        let from = now.saturating_sub(span);
+        let points = self.points.iter().rev().take_while(|p| p.at >= from);
+        let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
+        mean(&known)
+    }
+}
+
+fn mean(values: &[f64]) -> Option<f64> {
+    (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
+}

@@ -1,0 +1,150 @@
+//! Whether jobs that could start have waited unusually long while none started or ended. That's a symptom, not a cause.
+
+use super::facts::Facts;
+use crate::model::{LibraryWorker, WorkerSessions};
+use crate::text::{age, ago, counted};
+
+/// Seconds that a poll may come late.
+const POLL_SLACK_S: f64 = 5.0;
+
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) struct Standstill {
+    pub seconds: f64,
+    /// Whether pgwake would have noticed any job in that time. If not, it only knows that the oldest one still waits.
+    pub is_proven: bool,
+}
+
+impl<'a> Facts<'a> {
+    /// Age of the oldest ready job that isn't blocked or unclaimable.
+    pub(in crate::diagnosis) fn oldest_free(&self) -> f64 {
+        match self.sample.activity.held_back.current() {
+            Some(held) if !(held.blocked.is_empty() && held.unclaimable.is_empty()) => {
+                held.oldest_free_s.map_or(0.0, |free| free.min(self.oldest()))
+            }
+            _ => self.oldest(),
+        }
+    }
+
+    /// Seconds since a job last started or ended, if that's known.
+    pub(in crate::diagnosis) fn quiet_s(&self) -> Option<f64> {
+        let last = self.sample.activity.pace.as_ref()?.last_progress?;
+        Some((self.sample.taken_at - last).as_seconds_f64().max(0.0))
+    }
+
+    /// The longest time for which a job was due and none started, in the queue's recent past.
+    pub(in crate::diagnosis) fn usual_pause(&self) -> Option<f64> {
+        self.sample.activity.pace.as_ref()?.longest_pause_s
+    }
+
+    /// How long the library's default poll interval lets a job wait. A busy past doesn't show that, because busy workers
+    /// don't sleep.
+    pub(in crate::diagnosis) fn poll_patience(&self, job_type: Option<&str>) -> f64 {
+        let Some(poll_s) = self.sample.activity.poll.current() else { return 0.0 };
+        (poll_s + POLL_SLACK_S).min(self.wait_limit(job_type))
+    }
+
+    /// A standstill of the jobs that could start.
+    pub(in crate::diagnosis) fn standstill(&self) -> Option<Standstill> {
+        self.standstill_of(self.oldest_free())
+    }
+
+    /// A standstill while a job has been due for `waited` seconds.
+    pub(in crate::diagnosis) fn standstill_of(&self, waited: f64) -> Option<Standstill> {
+        let pace = self.sample.activity.pace.as_ref()?;
+        let seconds = self.quiet_s().map_or(waited, |quiet| quiet.min(waited));
+        let job_type = self.lateness().job_type;
+        let patience = self.patience(job_type, pace.longest_pause_s).max(self.poll_patience(job_type));
+        let known_s =
+            pace.known_since.map_or(seconds, |since| (self.sample.taken_at - since).as_seconds_f64());
+        let is_proven = known_s.min(seconds) >= patience;
+        let seconds = if is_proven { seconds.min(known_s) } else { seconds };
+        (seconds >= patience && !self.is_blocked()).then_some(Standstill { seconds, is_proven })
+    }
+
+    /// Whether a job waits, and pgwake hasn't watched long enough to know whether others get done meanwhile.
+    pub(in crate::diagnosis) fn is_short_look(&self) -> bool {
+        let known_since = self.sample.activity.pace.as_ref().and_then(|pace| pace.known_since);
+        let watched_s = known_since.map(|since| (self.sample.taken_at - since).as_seconds_f64());
+        let patience = self.shortest_patience(None);
+        let is_unseen = self.quiet_s().is_none_or(|quiet| quiet > patience);
+        self.oldest_free() > patience && is_unseen && watched_s.is_some_and(|watched| watched < patience)
+    }
+
+    /// The processes in the library's table that run jobs. `None` if it has no such table.
+    pub(in crate::diagnosis) fn library_workers(&self) -> Option<Vec<&'a LibraryWorker>> {
+        Some(self.sample.library_workers.current()?.iter().filter(|w| w.role.is_none()).collect())
+    }
+
+    pub(in crate::diagnosis) fn live_library_workers(&self) -> Option<Vec<&'a LibraryWorker>> {
+        let mut workers = self.library_workers()?;
+        workers.retain(|worker| worker.is_alive(self.sample.taken_at));
+        Some(workers)
+    }
+
+    pub(in crate::diagnosis) fn worker_sessions(&self) -> Option<WorkerSessions> {
+        self.sample.activity.sessions.current().copied()
+    }
+
+    /// What's known about the workers, or why nothing is.
+    pub(in crate::diagnosis) fn about_workers(&self) -> String {
+        let at = self.sample.taken_at;
+        let own = self.workers().unwrap_or_default();
+        if let Some(newest) = own.iter().map(|worker| worker.seen_at).max() {
+            return format!("the last report of a worker was {}", ago((at - newest).as_seconds_f64()));
+        }
+        let live = self.live_library_workers().unwrap_or_default();
+        if let Some(newest) = live.iter().map(|worker| worker.silent_s(at)).min_by(f64::total_cmp) {
+            let workers = counted(live.len() as u64, "worker");
+            return format!("{workers} on record, the last heartbeat was {}", ago(newest));
+        }
+        let unrecorded = match (&self.sample.ways.library, self.sample.library_workers.is_current()) {
+            (_, true) => "no worker sends heartbeats".to_owned(),
+            (Some(library), _) if self.sample.library_workers.is_unread() => {
+                match self.sample.activity.leader.current() {
+                    Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
+                    Some(None) => format!("{library} has no leader"),
+                    None => format!("{library} doesn't record its workers here"),
+                }
+            }
+            (Some(_), _) => "the library's workers can't be read".to_owned(),
+            (None, _) => "no worker reports to pgwake".to_owned(),
+        };
+        match self.worker_sessions().filter(|sessions| sessions.workers > 0) {
+            Some(sessions) => {
+                format!("{unrecorded}, but {} may belong to a worker", counted(sessions.workers, "session"))
+            }
+            None => unrecorded,
+        }
+    }
+
+    /// Whether the library's workers elect a leader, and there is none.
+    pub(in crate::diagnosis) fn lacks_leader(&self) -> bool {
+        self.sample.activity.leader.current() == Some(&None)
+    }
+
+    /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
+    pub(in crate::diagnosis) fn about_on_demand(&self) -> String {
+        let is_unseen = self.sample.ways.may_disconnect
+            && self.reports_no_workers()
+            && self.library_workers().is_none()
+            && self.worker_sessions().is_none_or(|sessions| sessions.workers == 0);
+        if !is_unseen || self.standstill().is_none() || self.starts_on_demand(self.lateness().job_type) {
+            return String::new();
+        }
+        let longest =
+            self.ready_types().max_by(|a, b| a.edge.unwrap_or(0.0).total_cmp(&b.edge.unwrap_or(0.0)));
+        let name = match longest {
+            Some(of) if !of.job_type.is_empty() => &of.job_type,
+            _ => &self.sample.queue,
+        };
+        format!(
+            " · if workers for {name} start only now and then, set on_demand and oldest_ready under [limits]"
+        )
+    }
+
+    /// `, usually within 2.0s`.
+    pub(in crate::diagnosis) fn about_usual_pause(&self) -> String {
+        self.usual_pause()
+            .map_or_else(String::new, |pause| format!(", usually within {}", age(pause.max(1.0))))
+    }
+}

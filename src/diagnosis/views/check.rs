@@ -1,0 +1,401 @@
+//! Output of `pgwake check`: one line with state, text and performance data. Source: Monitoring Plugins Development
+//! Guidelines, "Plugin Output" and "Performance data".
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use crate::diagnosis::Tracker;
+use crate::diagnosis::assessment::health::Answer;
+use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
+use crate::diagnosis::rule::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
+use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
+use crate::diagnosis::rule::range::Range;
+use crate::model::{Clients, Quality, Reading, Sample, Trouble};
+use crate::text::without_secrets;
+
+/// Ranges that replace the defaults. If a figure has several, the last one counts.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Ranges {
+    pub warning: Vec<(String, Range)>,
+    pub critical: Vec<(String, Range)>,
+}
+
+/// Parses `NAME=RANGE`. Errors are one line. For an unknown name, the error lists the valid names.
+pub fn parse_range(text: &str) -> Result<(String, Range), String> {
+    let (name, range) = text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=RANGE"))?;
+    let name = FIGURES.iter().find(|f| f.old_name == Some(name)).map_or(name, |f| f.name);
+    if Figure::find(name).is_none() {
+        let names: Vec<&str> = FIGURES.iter().map(|f| f.name).collect();
+        return Err(format!("no figure is called {name:?}; there are {}", names.join(", ")));
+    }
+    Ok((name.to_owned(), Range::parse(range)?))
+}
+
+const SESSIONS: &str = "other roles' sessions";
+const REPORTS: &str = "workers' reports";
+
+/// Everything that is wrong or unknown, with its level.
+#[derive(Default)]
+pub(in crate::diagnosis) struct Problems {
+    pub all: Vec<(Level, String)>,
+    /// Reasons already reported. If a table can't be read, all its figures are unknown for the same reason.
+    reasons: BTreeSet<String>,
+    /// What this role can't see on a healthy queue either. The line names it, but the state doesn't change.
+    pub unseen: BTreeSet<&'static str>,
+}
+
+impl Problems {
+    fn add_unknown(&mut self, what: String, why: &str) {
+        if self.reasons.insert(why.to_owned()) {
+            self.all.push((Level::Unknown, format!("{what} {why}")));
+        }
+    }
+}
+
+/// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
+/// but where a finding compares a figure with a limit, the figure's ranges decide instead.
+pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, String) {
+    check_listed(samples, Vec::new(), tracker, ranges)
+}
+
+/// Does what [`check`] does, in a database with more queues. `unread` describes those.
+pub(crate) fn check_listed(
+    samples: &[Sample],
+    unread: Vec<String>,
+    tracker: &Tracker,
+    ranges: &Ranges,
+) -> (Level, String) {
+    if samples.is_empty() {
+        return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
+    }
+    let (mut problems, data) = find_problems(samples, tracker, ranges, true);
+    problems.all.splice(0..0, unread.into_iter().map(|text| (Level::Unknown, text)));
+    let Problems { all: mut problems, unseen, .. } = problems;
+    problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
+    let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
+    let text = if problems.is_empty() {
+        samples.iter().map(|sample| describe_healthy(sample, tracker)).collect::<Vec<_>>().join(", ")
+    } else {
+        problems.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(", ")
+    };
+    (worst, format!("{} | {}", line(worst, &with_unseen(text, unseen)), data.join(" ")))
+}
+
+pub(in crate::diagnosis) fn with_unseen(text: String, unseen: BTreeSet<&'static str>) -> String {
+    let unseen = Vec::from_iter(unseen).join(" and ");
+    if unseen.is_empty() { text } else { format!("{text} (can't see {unseen})") }
+}
+
+/// Judges the queues of one database, and its server if `with_server`. Also returns the performance data.
+pub(in crate::diagnosis) fn find_problems(
+    samples: &[Sample],
+    tracker: &Tracker,
+    ranges: &Ranges,
+    with_server: bool,
+) -> (Problems, Vec<String>) {
+    let (mut problems, mut data) = (Problems::default(), Vec::new());
+    for (at, sample) in samples.iter().enumerate() {
+        let is_new = |finding: &Finding| match at {
+            0 => with_server || !is_of_all_databases(finding),
+            _ => !is_server_wide(finding),
+        };
+        check_findings(sample, &is_new, tracker, ranges, &mut problems);
+        for figure in FIGURES.iter().chain([&UNATTENDED]) {
+            let known = problems.all.len();
+            data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
+            if (at > 0 || !with_server) && figure.is_server_wide {
+                problems.all.truncate(known);
+            }
+        }
+        check_health(sample, tracker, &mut problems);
+    }
+    (problems, data)
+}
+
+/// What pgwake didn't get makes the queue unknown. Other gaps are only named.
+fn check_health(sample: &Sample, tracker: &Tracker, problems: &mut Problems) {
+    for answer in tracker.facts(sample).health().answers() {
+        match answer {
+            Answer::NotGot { what, why } => problems.add_unknown(format!("{} {what}", sample.queue), why),
+            Answer::NotRecorded(unseen) => _ = problems.unseen.insert(unseen),
+            Answer::TooEarly(_) | Answer::Yes(_) | Answer::Idle => {}
+        }
+    }
+    if sample.counts.failed.is_skipped() {
+        problems.unseen.insert("failed jobs");
+    }
+}
+
+/// Whether a finding is unknown only because this role may not see other sessions.
+fn lacks_sessions(finding: &Finding, judged: &Judged) -> bool {
+    match judged.gap {
+        Some(Gap::HiddenSessions) => true,
+        Some(Gap::NoPrivilege) => finding.needs == Needs::Sessions,
+        None => false,
+    }
+}
+
+/// Whether the ranges of a figure decide in place of this finding.
+fn is_replaced(finding: &Finding, sample: &Sample, ranges: &Ranges) -> bool {
+    match finding.gauge {
+        Gauge::Compares(_) => true,
+        Gauge::YieldsTo(figure) => {
+            ranges.warning.iter().chain(&ranges.critical).any(|(name, _)| name == figure)
+                && Figure::find(figure).is_some_and(|figure| (figure.read)(sample).is_current())
+        }
+        Gauge::Explains(_) | Gauge::None => false,
+    }
+}
+
+fn is_about_reports(trouble: &Trouble) -> bool {
+    let reasons = [Clients::NO_REPORTS, Clients::REPORTS_HIDDEN];
+    matches!(trouble, Trouble::NotApplicable(why) if reasons.contains(&why.as_str()))
+}
+
+fn check_findings(
+    sample: &Sample,
+    is_wanted: &dyn Fn(&Finding) -> bool,
+    tracker: &Tracker,
+    ranges: &Ranges,
+    problems: &mut Problems,
+) {
+    let facts = tracker.facts(sample);
+    if sample.workers.trouble().is_some_and(is_about_reports) {
+        problems.unseen.insert(REPORTS);
+    }
+    for finding in FINDINGS.iter().filter(|f| is_wanted(f) && !is_replaced(f, sample, ranges)) {
+        let judged = finding.judge(facts);
+        match &judged.verdict {
+            Verdict::Bad => {
+                problems.all.push((finding.level, describe_problem(sample, finding, &judged)));
+            }
+            Verdict::Unknown(_) if lacks_sessions(finding, &judged) => {
+                problems.unseen.insert(SESSIONS);
+            }
+            Verdict::Unknown(why) => {
+                problems.add_unknown(format!("{}: can't check {:?}:", sample.queue, finding.title), why);
+            }
+            Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) | Verdict::Skipped(_) => {}
+        }
+    }
+}
+
+fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged) -> String {
+    format!("{}: {}, {}", sample.queue, finding.title_for(judged), judged.detail)
+}
+
+/// Compares a figure with its ranges, and returns its performance data.
+fn check_figure(
+    sample: &Sample,
+    figure: &Figure,
+    tracker: &Tracker,
+    ranges: &Ranges,
+    problems: &mut Problems,
+) -> String {
+    let of = |list: &[(String, Range)]| list.iter().rev().find(|(n, _)| n == figure.name).map(|(_, r)| *r);
+    let facts = tracker.facts(sample);
+    let (warning, critical) = (figure.limits)(&facts.thresholds());
+    let (own_warning, own_critical) = (of(&ranges.warning), of(&ranges.critical));
+    // With the default limits, report the finding's text, which explains more than the bare number.
+    let has_own_range = own_warning.or(own_critical).is_some();
+    let finding = FINDINGS.iter().filter(|f| f.figure == Some(figure.name) && !has_own_range);
+    let found = finding.map(|f| (f, f.judge(facts))).find(|(_, judged)| judged.verdict == Verdict::Bad);
+    let (warning, critical) = (own_warning.or(warning), own_critical.or(critical));
+    let shown = (figure.read)(sample);
+    let reading = match figure.unit {
+        Unit::Count if has_own_range => (figure.read)(&without_estimates(sample)),
+        _ => shown.clone(),
+    };
+    // A lower bound can prove that a value is too high, but never that it's within its range.
+    let is_open = |range: &Range, value: f64| {
+        reading.is_bound()
+            && (figure.unit == Unit::Count || figure.name == OLDEST)
+            && !range.is_decided_from(value)
+    };
+    let name = format!("{} {}", sample.queue, figure.name);
+    let mark = reading.quality().mark();
+    match (reading.current(), reading.trouble()) {
+        (Some(Some(value)), _) => {
+            let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value) && !is_open(r, *value));
+            let worst = outside(critical).map(|range| (Level::Critical, range));
+            if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
+                problems.all.push((
+                    level,
+                    match found {
+                        Some((finding, judged)) => describe_problem(sample, finding, &judged),
+                        None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
+                    },
+                ));
+            } else if has_own_range && [warning, critical].iter().flatten().any(|r| is_open(r, *value)) {
+                let why = match figure.unit {
+                    Unit::Count => "counting stopped before the limit".to_owned(),
+                    _ => format!("only a lower bound is known, ≥{}s", short(*value)),
+                };
+                problems.add_unknown(name.clone(), &why);
+            }
+        }
+        // A limit that a person has set must not pass unseen.
+        (None, Some(why))
+            if has_own_range
+                && (reading.is_skipped() || sample.workers.trouble().is_some_and(is_about_reports)) =>
+        {
+            problems.add_unknown(name.clone(), &why.to_string());
+        }
+        (None, Some(Trouble::NoPrivilege)) if !has_own_range && figure.needs_sessions => {
+            problems.unseen.insert(SESSIONS);
+        }
+        (None, Some(why)) if !why.is_unasked() && (warning, critical) != (None, None) => {
+            problems.add_unknown(name.clone(), &why.to_string());
+        }
+        _ => {}
+    }
+    let labels = std::iter::once(name).chain(figure.old_name.map(|old| format!("{} {old}", sample.queue)));
+    let value = shown.current().copied().flatten();
+    labels.map(|label| datum(&label, figure, value, warning, critical)).collect::<Vec<_>>().join(" ")
+}
+
+/// The sample with what was really counted in place of each estimated count.
+fn without_estimates(sample: &Sample) -> Cow<'_, Sample> {
+    let Some(survey) = sample.survey.as_ref().filter(|survey| !survey.is_count(sample.taken_at)) else {
+        return Cow::Borrowed(sample);
+    };
+    let mut counted = sample.clone();
+    let to_bound = |count: &mut Reading<u64>, jobs: u64| {
+        if count.is_current() && count.quality() == Quality::Estimate {
+            *count = Reading::at_least(jobs, sample.taken_at);
+        }
+    };
+    for (state, jobs) in &survey.counted {
+        counted.counts.of_mut(*state).into_iter().for_each(|count| to_bound(count, *jobs));
+    }
+    to_bound(&mut counted.counts.expired, 0);
+    Cow::Owned(counted)
+}
+
+pub fn line(level: Level, text: &str) -> String {
+    // monitoring systems parse text after a `|` as performance data, which can continue on later lines
+    let text = without_secrets(text);
+    let text: String = text.chars().map(|c| if c == '|' || c.is_control() { ' ' } else { c }).collect();
+    format!("PGWAKE {} - {text}", level.word().to_uppercase())
+}
+
+fn describe_healthy(s: &Sample, tracker: &Tracker) -> String {
+    let ready = &s.counts.ready;
+    let oldest = &s.vitals.oldest_ready;
+    let mut text = match ready.current() {
+        Some(jobs) => format!("{}: {}{jobs} ready", s.queue, ready.quality().mark()),
+        None => format!("{}: — ready", s.queue),
+    };
+    if let Some(Some(seconds)) = oldest.current() {
+        text += &format!(", oldest {}{}s", oldest.quality().mark(), short(*seconds));
+    }
+    if let Some(doubt) = tracker.facts(s).health().too_early() {
+        text += &format!(" ({doubt})");
+    }
+    text
+}
+
+/// Formats a number with at most three decimal places.
+fn short(value: f64) -> String {
+    let rounded = (value * 1e3).round() / 1e3;
+    format!("{rounded}")
+}
+
+/// Formats `'label'=value[unit];[warn];[critical];[min];[max]`. An unknown value is `U`. In the label, quotes are
+/// doubled and `=` becomes `_`.
+fn datum(
+    name: &str,
+    figure: &Figure,
+    value: Option<f64>,
+    warn: Option<Range>,
+    critical: Option<Range>,
+) -> String {
+    let label: String =
+        name.chars().map(|c| if c == '=' || c == '|' || c.is_control() { '_' } else { c }).collect();
+    let value = value.map_or_else(|| "U".to_owned(), |v| format!("{}{}", short(v), figure.unit.symbol()));
+    let text = |range: Option<Range>| range.map_or_else(String::new, |r| r.to_string());
+    let most = if figure.unit == Unit::Percent { "100" } else { "" };
+    format!("'{}'={value};{};{};0;{most}", label.replace('\'', "''"), text(warn), text(critical))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::calm;
+    use chrono::DateTime;
+
+    fn checked(s: Sample, ranges: &Ranges) -> (Level, String) {
+        check(&[s], &Tracker::new(Thresholds::default(), 30.0), ranges)
+    }
+
+    #[test]
+    fn the_worst_counts_and_is_named_first() {
+        let at = DateTime::UNIX_EPOCH;
+        let mut s = calm("jobs");
+        s.vitals.oldest_ready = Reading::exact(Some(75.0), at);
+        let (level, line) = checked(s.clone(), &Ranges::default());
+        assert_eq!(level.exit_code(), 1);
+        assert!(
+            line.starts_with(
+                "PGWAKE WARNING - jobs: oldest ready job is late, 0 ready, the oldest for 75.0s"
+            ),
+            "{line}"
+        );
+        s.counts.ready = Reading::at_least(10_000, at);
+        let (level, line) = checked(s.clone(), &Ranges::default());
+        assert_eq!(level.exit_code(), 2);
+        assert!(
+            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, ≥10,000 ready, the oldest for 75.0s · none was started, or all have ended, ")
+                && line.contains(", jobs: oldest ready job is late, "),
+            "{line}"
+        );
+        // a warning outranks an unknown
+        let mut s = calm("jobs");
+        s.vitals.oldest_ready = Reading::exact(Some(75.0), at);
+        s.vitals.queue_usage = Reading::unknown(Trouble::TimedOut);
+        assert_eq!(checked(s, &Ranges::default()).0, Level::Warn);
+    }
+
+    #[test]
+    fn an_unread_figure_is_unknown_even_if_it_has_an_old_value() {
+        let mut s = calm("jobs");
+        s.vitals.oldest_ready =
+            Reading::unknown(Trouble::TimedOut).or_last(&Reading::exact(Some(1.0), DateTime::UNIX_EPOCH));
+        let (level, line) = checked(s, &Ranges::default());
+        assert_eq!(level.exit_code(), 3);
+        assert!(line.starts_with("PGWAKE UNKNOWN - jobs oldest_ready_job_age timed out | "), "{line}");
+        assert!(line.contains("'jobs oldest_ready_job_age'=U;60;600;0;"), "{line}");
+        assert_eq!(
+            check(&[], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default()).0.exit_code(),
+            3
+        );
+    }
+
+    #[test]
+    fn ranges_replace_the_defaults_and_the_last_one_of_a_name_counts() {
+        let ranges = Ranges {
+            warning: vec![parse_range("failed=5").unwrap(), parse_range("failed=~:0").unwrap()],
+            critical: vec![parse_range("workers=1:").unwrap()],
+        };
+        let mut s = calm("jobs");
+        s.counts.failed = Reading::exact(3, DateTime::UNIX_EPOCH);
+        let (level, line) = checked(s, &ranges);
+        assert_eq!(level.exit_code(), 2);
+        assert!(
+            line.starts_with("PGWAKE CRITICAL - jobs workers 0 (1:), jobs failed 3 (~:0) | "),
+            "{line}"
+        );
+    }
+
+    #[test]
+    fn a_hostile_name_breaks_neither_the_text_nor_the_performance_data() {
+        let mut s = calm("it's | = a\nname");
+        s.vitals.queue_usage =
+            Reading::unknown(Trouble::Failed { sqlstate: None, text: "a | b\u{1b}[2J".into() });
+        let (_, line) = checked(s, &Ranges::default());
+        assert_eq!(line.matches('|').count(), 1, "{line}");
+        assert!(!line.chars().any(char::is_control), "{line}");
+        assert!(line.contains("'it''s _ _ a_name ready'=0;;;0;"), "{line}");
+    }
+}

@@ -1,0 +1,7 @@
+//! The assessment in the shapes that commands and lists show.
+
+pub(crate) mod blamed;
+pub mod check;
+pub(crate) mod queue_row;
+pub mod runbook;
+pub mod why_job_waits;

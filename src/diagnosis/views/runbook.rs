@@ -1,0 +1,92 @@
+//! Runbooks: the Markdown file next to each finding, with the current key bindings filled in.
+
+use std::fmt::Write;
+use std::sync::LazyLock;
+
+use crate::config::Keymap;
+use crate::config::keys::{Action, Binding, KEYS};
+use crate::diagnosis::findings::FINDINGS;
+use crate::diagnosis::rule::finding::Finding;
+
+fn action(name: &str) -> Option<Action> {
+    // Each frame asks for these.
+    static NAMED: LazyLock<Vec<(String, Action)>> =
+        LazyLock::new(|| KEYS.iter().map(|b| (b.action.name(), b.action)).collect());
+    NAMED.iter().find(|(known, _)| known == name).map(|(_, action)| *action)
+}
+
+impl Finding {
+    /// Actions whose keys the runbook mentions.
+    pub fn actions(&self) -> impl Iterator<Item = Action> + '_ {
+        self.runbook.split("{key:").skip(1).filter_map(|rest| action(rest.split_once('}')?.0))
+    }
+
+    /// Renders the runbook, with keys such as `` `K` (terminate) ``. An unbound action appears as its palette command.
+    pub fn markdown(&self, keys: &Keymap) -> String {
+        let mut parts = self.runbook.split("{key:");
+        let mut out = parts.next().unwrap_or_default().to_owned();
+        for (name, rest) in parts.filter_map(|part| part.split_once('}')) {
+            let _ = match action(name).map(|a| keys.key_text(a)).filter(|key| !key.is_empty()) {
+                Some(key) => write!(out, "`{key}` ({}){rest}", name.replace('-', " ")),
+                None => write!(out, "`:{name}`{rest}"),
+            };
+        }
+        out
+    }
+}
+
+pub fn document(keys: &Keymap) -> String {
+    let list = keys.binding(Action::Alerts).map(Binding::keys_text).unwrap_or_default();
+    let mut out = format!(
+        "# Runbooks\n\n\
+         The steps for each alert. Some mention the **fallback scan**: workers poll the table, so they find jobs even if no \
+         wake-up arrives. To see sessions of other users, your role needs `pg_read_all_stats`. To cancel or end them, it \
+         needs `pg_signal_backend`. Only a superuser can end a superuser's session.\n\n\
+         In the dashboard, press `{list}` and then Enter. `pgwake runbook NAME` prints one.\n",
+    );
+    for alert in FINDINGS {
+        let text = alert.markdown(keys).replace("\n## ", "\n### ");
+        let (title, rest) = text.split_once('\n').unwrap_or((&text, ""));
+        let (name, level) = (alert.name, alert.level.word());
+        let _ = write!(out, "\n<a id=\"{name}\"></a>\n\n#{title}\n\n`{name}`, {level}\n{rest}");
+    }
+    out
+}
+
+/// The manual's table of alerts.
+#[doc(hidden)]
+pub fn table() -> String {
+    let mut out = String::from("| alert | level | it fires when |\n|---|---|---|\n");
+    for Finding { name, level, fires_when, .. } in FINDINGS {
+        let _ = writeln!(out, "| [`{name}`](runbooks.md#{name}) | {} | {fires_when} |", level.word());
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::keys::Key;
+    use crate::model::Screen;
+
+    #[test]
+    fn every_finding_has_a_runbook_that_names_known_keys() {
+        for alert in FINDINGS {
+            let heads: Vec<_> = alert.runbook.lines().filter(|l| l.starts_with('#')).collect();
+            assert!(heads[0].starts_with("# "), "{}", alert.name);
+            assert_eq!(heads[1..], ["## What it means", "## Steps"], "{}", alert.name);
+            assert!(alert.actions().count() >= 1, "{} names no key", alert.name);
+            assert_eq!(alert.actions().count(), alert.runbook.matches('{').count(), "{}", alert.name);
+        }
+    }
+
+    #[test]
+    fn a_key_is_the_one_that_is_bound() {
+        let read = |keys| {
+            let bound = Keymap::with_changes(vec![(Action::Show(Screen::Sessions), keys)]).unwrap();
+            FINDINGS.iter().find(|f| f.name == "notify-lock").unwrap().markdown(&bound)
+        };
+        assert!(read(vec![Key::F(9)]).contains("Press `F9` (sessions) and find"));
+        assert!(read(Vec::new()).contains("Press `:sessions` and find"));
+    }
+}
