@@ -75,8 +75,17 @@ pub struct Thresholds {
     pub queue_usage_for_s: f64,
     /// Problems without a limit of their own, such as a locked table, must last this long before the alert fires, seconds.
     pub broken_for_s: f64,
+    /// Whether the configuration names that time, even with its default value.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_broken_for_set: bool,
     /// An alert ends when its value has been clearly good for this long, seconds.
     pub resolve_after_s: f64,
+}
+
+impl Thresholds {
+    pub(crate) fn has_own_broken_for(&self) -> bool {
+        self.is_broken_for_set || self.broken_for_s != Self::default().broken_for_s
+    }
 }
 
 impl Default for Thresholds {
@@ -94,6 +103,7 @@ impl Default for Thresholds {
             listener_transaction_s: 5.0,
             queue_usage_for_s: 600.0,
             broken_for_s: 5.0,
+            is_broken_for_set: false,
             resolve_after_s: 15.0,
         }
     }

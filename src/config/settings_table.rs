@@ -126,7 +126,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("thresholds", "listener_transaction", "How long a listening session may have a transaction open.", thresholds.listener_transaction_s, seconds, show_seconds),
     row!("alerts", "bell", "Ring the terminal's bell when an alert fires.", bell, switch, show),
     row!("alerts", "queue_usage_for", "How long the notification queue must be above queue_usage_warn.", thresholds.queue_usage_for_s, seconds, show_seconds),
-    row!("alerts", "broken_for", "How long other problems must last, such as no worker, a locked table or failing claims.", thresholds.broken_for_s, seconds, show_seconds),
+    Setting {
+        section: "alerts",
+        key: "broken_for",
+        help: "How long other problems must last, such as a locked table. Once set, it also limits a gap between workers.",
+        set: |s, value| {
+            s.thresholds.broken_for_s = seconds(value)?;
+            s.thresholds.is_broken_for_set = true;
+            Ok(())
+        },
+        get: |s| show_seconds(&s.thresholds.broken_for_s),
+    },
     row!("alerts", "resolve_after", "An alert ends when its value has been clearly good for this long.", thresholds.resolve_after_s, seconds, show_seconds),
     row!("sampling", "interval", "Pause between two samples.", sampling.interval, interval, show_time),
     row!("sampling", "cap", "Stop counting here. Larger numbers are estimated from the table's pages.", sampling.cap, count, show),

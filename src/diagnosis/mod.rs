@@ -4,6 +4,7 @@
 //! them and sets the level. `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
 
 mod assessment;
+pub(crate) mod constants;
 mod findings;
 pub(crate) mod fleet;
 pub(crate) mod leases;

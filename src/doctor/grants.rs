@@ -3,7 +3,8 @@
 use tokio_postgres::types::Type;
 
 use crate::model::Check;
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Param, Session, column};
+use crate::queue::Queue;
 use crate::queue::profile::Profile;
 use crate::text::{clean, quote_ident};
 
@@ -58,6 +59,10 @@ where n.nspname = $1 and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
 
 /// Lists the grants the role lacks to watch this queue. If it can watch, lists the grants it lacks to change jobs.
 pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check, Error> {
+    check_grants(session, p, MoreGrants::default()).await
+}
+
+async fn check_grants(session: &Session, p: &Profile, more: MoreGrants) -> Result<Check, Error> {
     let changed = p.changed_columns();
     let rows = session
         .query(
@@ -86,19 +91,28 @@ pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check
         row.field::<Option<&str>>(3)?.map(|sequence| format!("select on sequence {sequence}")),
         (!unreadable.is_empty()).then(|| format!("select on {}", in_pgwake(&unreadable))),
     ];
-    let to_act = [
+    let mut to_act = vec![
         (!columns.is_empty()).then(|| format!("update ({}) on {relation}", columns.join(", "))),
         (!unwritable.is_empty()).then(|| format!("insert on {}", in_pgwake(&unwritable))),
     ];
+    to_act.extend(more.to_act.into_iter().map(Some));
     let statements = |missing: &[Option<String>]| -> Vec<String> {
         missing.iter().flatten().map(|grant| format!("grant {grant} to {role};")).collect()
     };
     let (watch, act) = (statements(&to_watch), statements(&to_act));
+    let helpful = statements(&[more.helpful]);
     let role = clean(&role);
     Ok(if !watch.is_empty() {
         Check::fail("grants", format!("{role} can't read everything it needs to watch this queue"))
             .advice("ask the owner of the table to run")
             .sql_all(watch)
+    } else if !helpful.is_empty() {
+        Check::warn(
+            "grants",
+            format!("{role} can watch, but without the ids' sequence, rates come up to 10 s late"),
+        )
+        .advice("ask the owner of the table to run")
+        .sql_all(helpful)
     } else if !act.is_empty() {
         Check::pass("grants", format!("{role} can watch"))
             .advice("to change jobs as well, ask the owner of the table to run")
@@ -106,6 +120,45 @@ pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check
     } else {
         Check::pass("grants", format!("{role} can watch and change jobs"))
     })
+}
+
+/// $1 a library's table, $2 the sequence of its ids, $3 the statements of its actions.
+const LIBRARY_PRIVILEGES: &str = r#"
+    select not coalesce(has_sequence_privilege($2::text, 'select, usage'), true) as lacks_sequence,
+           array(select distinct format('%s on %I.%I', v.privilege, n.nspname, c.relname)
+                 from pg_class c join pg_namespace n on n.oid = c.relnamespace,
+                      (values ('update', 'update'), ('delete', 'delete from'), ('insert', 'insert into')) v(privilege, words)
+                 where c.relnamespace = (select relnamespace from pg_class where oid = to_regclass($1)) and c.relkind in ('r', 'p', 'v')
+                   and (c.oid = to_regclass($1) and v.privilege = 'update'
+                        or strpos(translate($3, E'\n("', '  '), format('%s %s.%s ', v.words, n.nspname, c.relname)) > 0)
+                   and not case when v.privilege = 'delete' then has_table_privilege(c.oid, 'delete')
+                                else has_any_column_privilege(c.oid, v.privilege) end
+                 order by 1 limit 50) as to_act"#;
+
+/// Like [`queue_grants`], and also knows a library's sequence and the tables that its actions change.
+pub(super) async fn of_open_queue(session: &Session, queue: &Queue) -> Result<Check, Error> {
+    let profile = queue.profile();
+    let mut more = MoreGrants::default();
+    if profile.library.is_some() {
+        let sequence = queue.id_sequence();
+        let params: [Param<'_>; 3] = [
+            (&profile.relation(), Type::TEXT),
+            (&sequence, Type::TEXT),
+            (&queue.action_statements(), Type::TEXT),
+        ];
+        let row = session.query_one(LIBRARY_PRIVILEGES, &params).await?;
+        if column(&row, "lacks_sequence")? {
+            more.helpful = sequence.map(|name| format!("select on sequence {name}"));
+        }
+        more.to_act = column(&row, "to_act")?;
+    }
+    check_grants(session, profile, more).await
+}
+
+#[derive(Default)]
+struct MoreGrants {
+    helpful: Option<String>,
+    to_act: Vec<String>,
 }
 
 fn in_pgwake(tables: &[String]) -> String {

@@ -66,7 +66,7 @@ pub async fn run_checks(
     checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
     for queue in &queues {
         let from = checks.found.len();
-        checks.run("grants", grants::queue_grants(session, queue.profile())).await;
+        checks.run("grants", grants::of_open_queue(session, queue)).await;
         checks.run("row security", queue_checks::row_security(session, queue)).await;
         if queue.profile().library.is_some() {
             checks.run("indexes", queue_checks::library_indexes(queue)).await;

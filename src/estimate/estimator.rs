@@ -1,14 +1,17 @@
 //! Turns the observations of one queue into its samples.
 
-use super::account::{Balance, Ends, JobCounts, correct_rates};
+use std::mem::take;
+
+use super::account::{Balance, Ends, JobCounts, correct_rates, doubt_done_rate};
 use super::idle_waits::IdleWaits;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
-use super::pace::PaceWatch;
+use super::pace::{PaceWatch, Tallies};
 use super::rates::WorkerHistory;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
+use crate::config::Thresholds;
 use crate::model::{Activity, Counters, Reading, Sample, Trouble, Vitals, WorkerRow};
 
 #[derive(Default)]
@@ -18,6 +21,8 @@ pub(crate) struct Estimator {
     balance: Balance,
     idle_waits: IdleWaits,
     pace: PaceWatch,
+    /// From the first round, for the second.
+    tallies: Tallies,
     ends: Ends,
     runs: RunWatch,
     sessions: SessionWatch,
@@ -30,6 +35,12 @@ impl Estimator {
     /// The table has gone back in time, so the next counts can't be compared with earlier ones.
     pub(crate) fn forget_counts(&mut self) {
         self.balance.clear();
+        self.pace.forget_jobs();
+    }
+
+    /// The waiting jobs that the second round has to look up.
+    pub(crate) fn followed_ids(&self) -> Vec<String> {
+        self.pace.followed_ids()
     }
 
     /// Makes a sample of the first round. A figure that wasn't read keeps its value of the `last` one.
@@ -53,9 +64,10 @@ impl Estimator {
         sample.leases = sample.leases.or_last(&last.leases);
         sample.workers = sample.workers.or_last(&last.workers);
         sample.evidence.idle_waits = self.idle_waits.update(&sample);
-        if let Ok(Some(last_id)) = read.arrived
-            && !read.arrivals_lag
-        {
+        let ever_added = read.arrived.clone().ok().flatten();
+        let last_id = if read.arrivals_lag { None } else { ever_added };
+        self.tallies = Tallies { ever_added, last_id, worked_after: reported.worked_after };
+        if let Some(last_id) = last_id {
             mark_overtaken(&mut sample, last_id);
         }
 
@@ -78,27 +90,28 @@ impl Estimator {
     }
 
     /// Completes a sample of [`Estimator::count`] with the second round.
-    pub(crate) fn follow(&mut self, sample: &mut Sample, read: Followed) {
-        sample.ways = read.ways;
-        sample.library_workers = read.library_workers;
-        sample.activity = Activity { turnover: sample.activity.turnover, ..read.activity };
+    pub(crate) fn follow(&mut self, sample: &mut Sample, mut read: Followed, limits: &Thresholds) {
+        sample.ways = take(&mut read.ways);
+        sample.library_workers = take(&mut read.library_workers);
+        sample.activity = Activity { turnover: sample.activity.turnover, ..take(&mut read.activity) };
         if read.may_keep_rows {
             self.settle_doubt(sample);
         }
-        let pace = self.pace.update(sample);
+        self.pace.update(sample, &read, self.tallies, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
-        let ended = self.sessions.ended_with(pace.last_progress);
+        let ended =
+            self.sessions.ended_with(sample.activity.pace.as_ref().and_then(|pace| pace.last_progress));
         if let Some(sessions) = sample.activity.sessions.current_mut() {
             sessions.ended = ended;
         }
-        sample.activity.pace = Some(pace);
         for extra in read.extra_leases {
             self.runs.add_glimpse(extra.leases, extra.at);
         }
         self.runs.update(sample);
         self.ends.update(sample);
+        doubt_done_rate(sample, limits);
         correct_rates(sample, &self.ends);
         doubt_counts(sample, &read.doubtful_states);
         count_blocked(sample);

@@ -6,12 +6,17 @@ mod account;
 mod estimator;
 mod idle_waits;
 mod leases;
+mod line;
 mod observation;
 mod other_states;
 mod pace;
+mod progress;
 mod rates;
 mod runs;
 mod session_watch;
+mod shrinking;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use estimator::Estimator;
-pub(crate) use observation::{Counted, ExtraLeases, Followed};
+pub(crate) use observation::{Counted, ExtraLeases, FirstJobs, Followed};

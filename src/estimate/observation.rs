@@ -1,9 +1,11 @@
 //! What SQL returned for one queue. A pass reads in two rounds, because the counts decide what else is worth asking.
 
+use std::collections::HashMap;
+
 use chrono::{DateTime, Utc};
 
 use crate::model::{Activity, Holder, JobState, Lease, LibraryWorker, Reading, Sample, Trouble, Ways};
-use crate::queue::Connected;
+use crate::queue::{Connected, FirstJob, FoundJob};
 
 /// The first round.
 pub(crate) struct Counted<'a> {
@@ -31,6 +33,9 @@ pub(crate) struct Followed {
     pub library_workers: Reading<Vec<LibraryWorker>>,
     /// If the sessions were read in this pass.
     pub connected: Option<Connected>,
+    pub first_jobs: Option<FirstJobs>,
+    /// Whether other queues take their ids from the same sequence.
+    pub shares_ids: bool,
     pub extra_leases: Vec<ExtraLeases>,
     /// The states that rows with an unknown word may belong to.
     pub doubtful_states: Vec<JobState>,
@@ -44,4 +49,13 @@ pub(crate) struct Followed {
 pub(crate) struct ExtraLeases {
     pub at: DateTime<Utc>,
     pub leases: Vec<Lease>,
+}
+
+pub(crate) struct FirstJobs {
+    /// The first ready jobs, by due time.
+    pub jobs: Vec<FirstJob>,
+    /// Whether they're the first very old jobs, and then the first of the others.
+    pub skips_forgotten: bool,
+    /// Those of the followed jobs that still exist. `None` if they can't be looked up.
+    pub found: Option<HashMap<String, FoundJob>>,
 }

@@ -13,6 +13,8 @@ const WINDOW: TimeDelta = TimeDelta::seconds(60);
 pub(super) struct WorkerRates {
     pub done: Option<f64>,
     pub failed: Option<f64>,
+    /// A worker has finished a job after this time.
+    pub worked_after: Option<DateTime<Utc>>,
     /// Changes of all counters within [`WINDOW`].
     pub window: Counters,
 }
@@ -68,6 +70,9 @@ impl WorkerHistory {
             let Some(before) = seen.len().checked_sub(2).and_then(|i| seen.get(i)) else { continue };
             let seconds = (last.0 - before.0).as_seconds_f64();
             if let Some(d) = last.1.since(&before.1).filter(|_| seconds > 0.0) {
+                if d.jobs_done > 0 {
+                    out.worked_after = out.worked_after.max(Some(before.0));
+                }
                 out.done = Some(out.done.unwrap_or(0.0) + d.jobs_done as f64 / seconds);
                 out.failed = Some(out.failed.unwrap_or(0.0) + d.jobs_failed as f64 / seconds);
             }

@@ -6,6 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::config::Thresholds;
 use crate::diagnosis::Facts;
+use crate::diagnosis::constants::MISSING_IDS;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
 
@@ -22,8 +23,6 @@ const RESCUED_WITHIN: TimeDelta = TimeDelta::seconds(150);
 const MAX_LAPSED: usize = 1_000;
 /// A lease that would have ended this soon after it was last seen has probably expired.
 const MOMENT: TimeDelta = TimeDelta::seconds(2);
-/// This many missing ids are more than a few rollbacks or a restart of the server use up.
-const OVERTAKEN_BY: i64 = 50;
 
 /// A lease as it was last seen.
 struct Run {
@@ -244,11 +243,8 @@ fn is_same_run(a: &Lease, b: &Lease) -> bool {
 
 /// Marks the leases after whose jobs many others have come and gone. `last_id` is the value of the ids' sequence.
 pub(super) fn mark_overtaken(sample: &mut Sample, last_id: i64) {
-    let counts = &sample.counts;
-    let open = [&counts.ready, &counts.scheduled, &counts.running].into_iter();
-    let open = open.chain(counts.optional().map(|(_, count)| count));
-    let Some(open) = open.map(|count| count.exact_value()).sum::<Option<u64>>() else { return };
-    let newest = last_id.saturating_sub_unsigned(open).saturating_sub(OVERTAKEN_BY);
+    let Some(open) = sample.counts.open() else { return };
+    let newest = last_id.saturating_sub(open + MISSING_IDS);
     for lease in sample.leases.current_mut().into_iter().flatten() {
         lease.run.is_overtaken = lease.id.parse::<i64>().is_ok_and(|id| id <= newest);
     }

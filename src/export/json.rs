@@ -7,7 +7,7 @@ use super::old_keys::with_old_keys;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::leases::counts::LeaseCounts;
-use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, State, Tracker};
+use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, Stage, State, Tracker};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Pause, Quality, Reading, Sample, ScanReason,
     Server, WorkerRow,
@@ -35,6 +35,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
 fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
     let facts = tracker.facts(s);
     let found = tracker.diagnose(s);
+    let rows = tracker.problem_rows(s);
     let full_in = s.vitals.queue_usage.current().and_then(|u| s.evidence.full_in(*u));
     let properties = server.queues.iter().find(|q| q.name == s.queue);
     let mut out = json!({
@@ -45,7 +46,8 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "channels": properties.map(|f| f.all_channels().collect::<Vec<_>>()),
         "taken_at": s.taken_at,
         "diagnosis": diagnosis(&found),
-        "problems": tracker.problem_rows(s).iter().map(problem).collect::<Vec<_>>(),
+        "problems": rows.iter().filter(|row| row.stage != Stage::Pending).map(problem).collect::<Vec<_>>(),
+        "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(problem).collect::<Vec<_>>(),
         "pauses": s.pauses.value(),
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
@@ -113,6 +115,7 @@ pub(super) fn diagnosis(found: &Diagnosis) -> Value {
     json!({
         "name": found.name,
         "level": found.level.word(),
+        "pending": found.is_pending,
         "headline": found.headline,
         "detail": found.detail,
         "since": found.since.map(|since| since.at),

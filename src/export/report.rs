@@ -148,12 +148,12 @@ impl QueueReport<'_> {
     fn write_problems(&self, out: &mut String, is_first: bool, now: DateTime<Utc>) {
         for (place, row) in self.problems.iter().enumerate().take(LINES) {
             if place == 0 || row.stage != Stage::Recovering && (is_first || !is_server_wide(row.finding)) {
-                write_problem(
-                    out,
-                    if row.stage == Stage::Over { "Left to do" } else { "Problem" },
-                    row,
-                    now,
-                );
+                let label = match row.stage {
+                    Stage::Over => "Left to do",
+                    Stage::Pending => "Pending",
+                    _ => "Problem",
+                };
+                write_problem(out, label, row, now);
             }
         }
         for row in self.solved.iter().take(LINES) {

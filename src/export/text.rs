@@ -59,7 +59,8 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let found = tracker.diagnose(s);
         let is_guessed = server.queues.iter().any(|queue| queue.name == s.queue && queue.is_guessed);
         let guessed = if is_guessed { " (guessed, watching only)" } else { "" };
-        let _ = writeln!(out, "\n{}{guessed}: {}", s.queue, found.headline.to_uppercase());
+        let pending = if found.is_pending { " (pending)" } else { "" };
+        let _ = writeln!(out, "\n{}{guessed}: {}{pending}", s.queue, found.headline.to_uppercase());
         let _ = writeln!(out, "  {}", found.detail);
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
@@ -136,6 +137,9 @@ fn list_findings(out: &mut String, facts: Facts<'_>, is_first: bool) {
     for finding in FINDINGS.iter().filter(|f| is_first || !is_server_wide(f)) {
         let judged = finding.judge(facts);
         let _ = match &judged.verdict {
+            Verdict::Bad if judged.is_pending() => {
+                writeln!(out, "  pending: {}: {}", finding.title_for(&judged), judged.detail)
+            }
             Verdict::Bad => writeln!(out, "  ! {}: {}", finding.title_for(&judged), judged.detail),
             Verdict::Unknown(why) if reasons.insert(why.clone()) => {
                 writeln!(out, "  ! can't check {:?}: {why}", finding.title)

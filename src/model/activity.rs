@@ -35,6 +35,9 @@ pub struct Activity {
     pub sessions: Reading<WorkerSessions>,
     /// `None` in recordings from before pgwake followed it.
     pub pace: Option<Pace>,
+    /// `None` if the age of the oldest ready job says it all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub line: Option<Line>,
     /// Whether more jobs run than the limit for leases allows to read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub are_leases_cut: bool,
@@ -58,8 +61,6 @@ pub struct Turnover {
     pub(crate) gone: i64,
     /// The growth of the failed jobs. `None` if there are too many to count, so that new ones seem to be gone.
     pub(crate) failed: Option<i64>,
-    /// Whether it's confirmed that a job has left.
-    pub(crate) has_any_left: bool,
 }
 
 /// How attempts ended while pgwake watched, by the changes from one sample to the next. Successes are an upper bound,
@@ -320,6 +321,24 @@ pub struct EndedSessions {
     pub has_successor: bool,
 }
 
+/// The first ready jobs. Each has waited since it was first seen to be due, even if its due time was replaced.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Line {
+    /// Jobs that later ones have overtaken, if they're few or very old. The longest wait comes first.
+    pub overtaken: Vec<OvertakenJob>,
+    /// Whether there are more very old ones than were read.
+    pub has_more: bool,
+    /// How long the first of all other jobs has waited. `None`: no other is ready.
+    pub others_s: Option<f64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct OvertakenJob {
+    pub id: String,
+    pub due: DateTime<Utc>,
+}
+
 /// How work moves, by the table's times and by what pgwake has seen since it started.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -328,6 +347,18 @@ pub struct Pace {
     pub known_since: Option<DateTime<Utc>>,
     /// When a job last started or ended.
     pub last_progress: Option<DateTime<Utc>>,
+    /// Since when only jobs were started that had been started before. `None`: the last progress was work.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_restarts_since: Option<DateTime<Utc>>,
+    /// Whether waiting jobs have vanished just now, and it's too early to tell work from a purge.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_move: bool,
+    /// Whether anything shows that a worker has ever served this queue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub had_worker: bool,
+    /// Jobs per second by which the backlog has been worked off in the last minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shrinks_by: Option<f64>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
     /// The longest wait of a job that others overtook, and that then started. A timer may start its workers.

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Ways};
+use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Trouble, Ways};
 use super::{Clients, Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
 
 /// Jobs by state. Beyond a limit, they are estimated.
@@ -26,6 +26,19 @@ pub struct Counts {
 }
 
 impl Counts {
+    /// The jobs that are neither done nor failed, if they were all counted.
+    pub(crate) fn open(&self) -> Option<i64> {
+        let mut open = *self.ready.exact_value()?;
+        for count in
+            [&self.scheduled, &self.running].into_iter().chain(self.optional().map(|(_, count)| count))
+        {
+            if !matches!(count.trouble(), Some(Trouble::NotApplicable(_))) {
+                open += count.exact_value()?;
+            }
+        }
+        i64::try_from(open).ok()
+    }
+
     /// `None` for done jobs, and for a state that the queue doesn't have.
     pub(crate) fn of(&self, state: JobState) -> Option<&Reading<u64>> {
         match state {

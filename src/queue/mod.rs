@@ -32,8 +32,8 @@ pub use faults::*;
 #[doc(hidden)]
 pub use mark::Mark;
 pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Connected, Extent, HistoryPoint, HistoryWatch, LeaseSummary,
-    PageTally, Places, Scan, StatePlaces, WorkerPast, read_pasts,
+    ActivityPlan, AuditTrail, Bucket, Connected, Extent, FirstJob, FoundJob, HistoryPoint, HistoryWatch,
+    LeaseSummary, PageTally, Places, Scan, StatePlaces, WorkerPast, read_pasts,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
@@ -115,7 +115,7 @@ struct Inner {
     types: sql::Types,
     completed: discover::Completed,
     /// The sequence behind the id column.
-    sequence: Option<String>,
+    sequence: Option<IdSequence>,
     /// The schema that the functions of its indexes need in the search_path.
     index_schema: Option<String>,
     missing: MissingFigures,
@@ -126,6 +126,13 @@ struct Inner {
 #[doc(hidden)]
 pub fn channels(queues: &[Queue]) -> Vec<String> {
     queues.iter().flat_map(Queue::channels).map(str::to_owned).collect()
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct IdSequence {
+    name: String,
+    /// Whether this role may read it, and it grows by one for each id.
+    counts_jobs: bool,
 }
 
 impl Queue {

@@ -8,6 +8,8 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::fast::Histories;
+use super::first_jobs::FirstJobsReader;
 use super::glimpses::{self, Glimpses};
 use super::{server_figures, standby};
 use crate::config::Sampling;
@@ -42,6 +44,7 @@ struct Watch {
     /// The counts at the last read and its time, unless jobs have come or waited since.
     still: Option<(StillCounts, Instant)>,
     glimpses: Glimpses,
+    first_jobs: FirstJobsReader,
     /// These two are for the next sample.
     extra_leases: Vec<ExtraLeases>,
     connected: Option<Connected>,
@@ -53,6 +56,7 @@ pub(super) struct Context<'a> {
     pub session: &'a Session,
     pub sampling: &'a Sampling,
     pub limits: &'a [Limits],
+    pub histories: &'a Histories,
     pub is_standby: bool,
     /// With hundreds of queues, those in which nothing waits or runs are left out.
     pub is_one_of_many: bool,
@@ -148,6 +152,14 @@ impl Watch {
     ) -> Followed {
         let mut ways = queue.ways();
         ways.limits = context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
+        let mut reader = std::mem::take(&mut self.first_jobs);
+        let first_jobs = async {
+            if why_not_now(sample).is_some() || context.is_one_of_many && is_calm(sample) {
+                return None;
+            }
+            let ids = context.histories.get(queue.name())?.estimator.followed_ids();
+            reader.read(context.session, queue, sample, &ids).await
+        };
         let read = async {
             if is_due {
                 self.last = self.read(context, queue, sample).await;
@@ -157,13 +169,17 @@ impl Watch {
                 self.last = Activity::default();
             }
         };
-        let ((), workers, elsewhere) = join!(
+        let (first_jobs, (), workers, elsewhere) = join!(
+            Box::pin(first_jobs),
             read,
             queue.library_workers(context.session),
             Box::pin(queue.why_elsewhere(context.session))
         );
+        self.first_jobs = reader;
         Followed {
             ways,
+            first_jobs,
+            shares_ids: queue.profile().only_queue.is_some(),
             activity: Activity {
                 are_leases_cut: are_leases_cut(sample, context.sampling),
                 ..self.last.clone()
@@ -240,6 +256,7 @@ impl Watch {
             },
             are_leases_cut: false,
             pace: None,
+            line: None,
             seen_ends: None,
             turnover: None,
         }

@@ -8,6 +8,7 @@ mod channel_watch;
 mod clients;
 mod event_buffer;
 mod fast;
+mod first_jobs;
 mod fleet;
 mod glimpses;
 mod job_figures;

@@ -69,12 +69,23 @@ impl Passes {
         // Boxed, because these futures are too large for the stack of a debug build.
         let (mut samples, is_standby) =
             Box::pin(run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass)).await?;
-        let context =
-            Context { session, sampling, limits, is_standby, is_one_of_many, is_unseen: extent.is_unseen };
+        let context = Context {
+            session,
+            sampling,
+            limits,
+            histories: &self.histories,
+            is_standby,
+            is_one_of_many,
+            is_unseen: extent.is_unseen,
+        };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.census.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
         for (sample, followed) in samples.iter_mut().zip(followed) {
-            self.histories.entry(sample.queue.clone()).or_default().estimator.follow(sample, followed);
+            self.histories
+                .entry(sample.queue.clone())
+                .or_default()
+                .estimator
+                .follow(sample, followed, thresholds);
             self.activity.plan_glimpses(sample);
         }
         note_dead_holders(&mut self.histories, &samples, thresholds);

@@ -177,6 +177,23 @@ pub(super) fn level_symbol(level: Level) -> &'static str {
     }
 }
 
+/// The symbol and the colour of a verdict.
+#[derive(Clone, Copy)]
+pub(super) struct Badge {
+    pub symbol: &'static str,
+    pub role: Role,
+}
+
+impl Badge {
+    /// What's pending is ok, but mustn't look healthy.
+    pub(super) fn of(level: Level, is_pending: bool) -> Self {
+        if is_pending && level == Level::Ok {
+            return Self { symbol: "○", role: Role::Warn };
+        }
+        Self { symbol: level_symbol(level), role: Role::for_level(level) }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -68,7 +68,10 @@ fn screen_tabs(ui: Ui<'_>) -> Vec<Tab> {
             key: binding.keys.first().copied(),
             name: screen.title(),
             short_name: short_name(screen),
-            mark: of_screen.map(|(finding, _)| finding.level).max(),
+            mark: of_screen
+                .map(|(finding, judged)| finding.level_for(judged))
+                .max()
+                .filter(|level| *level > Level::Ok),
             is_shown: ui.app.shows(screen),
         });
     }

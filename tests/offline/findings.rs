@@ -19,7 +19,7 @@ fn sources(folder: &Path) -> Vec<Source> {
     for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).unwrap() {
         let path = entry.unwrap().path();
         // `read-only` is also a value in connection strings.
-        if path.is_dir() && !path.ends_with("conninfo") {
+        if path.is_dir() && !path.ends_with("conninfo") && !path.ends_with("tests") {
             all.extend(sources(&path));
         } else if path.extension().is_some_and(|it| it == "rs") {
             let text = fs::read_to_string(&path).unwrap();
@@ -37,7 +37,9 @@ fn only_its_own_file_spells_the_name_of_a_finding() {
         let code = code.replace(AWAITED, "");
         for finding in FINDINGS {
             let is_own = path.ends_with(format!("findings/{}.rs", finding.name.replace('-', "_")));
-            if !is_own && code.contains(&format!("\"{}\"", finding.name)) {
+            // Workers and retries can be stopped, too.
+let is_plain_word = finding.name == "stopped" && !code.contains("Finding");
+            if !is_own && !is_plain_word && code.contains(&format!("\"{}\"", finding.name)) {
                 wrong.push(format!("{}: {}", path.display(), finding.name));
             }
         }

@@ -116,7 +116,7 @@ fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
     expect(&capped, "healthy", Level::Ok, "empty in ≥1m");
     assert!(!diagnose(&with(100.0, 102.0, 0.4)).detail.contains("empty in"), "that is noise");
     expect(&with(401.0, 100.0, 0.4), "healthy", Level::Ok, "");
-    expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Warn, "grows by 301/s");
+    expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Ok, "grows by 301/s");
 }
 
 #[test]
@@ -330,7 +330,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         app
     };
     let same = |_: &mut Sample| ();
-    expect(&with(&[], [1.0, 79_200.0], same), "type-waits", Level::Warn, "3 report wait for up to 22h00m");
+    expect(&with(&[], [1.0, 79_200.0], same), "type-waits", Level::Critical, "3 report wait for up to 22h00m");
     expect(&with(&["mail"], [70.0, 75.0], same), "type-waits", Level::Warn, "no worker claims this type");
     assert_ne!(diagnose(&with(&[], [70.0, 75.0], same)).name, "type-waits", "all types are late");
     // The types were counted before the sample was taken.

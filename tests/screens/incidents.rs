@@ -5,7 +5,7 @@ use pgwake::diagnosis::{Level, Tracker};
 use pgwake::model::Event;
 use pgwake::recording;
 
-/// The names of the headlines from the first that warns, in their order and without repeats.
+/// The names of the headlines from the first that warns or names a pending finding, in their order and without repeats.
 fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
     let path = format!("{}/tests/screens/incidents/{name}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let recorded = recording::read(std::fs::read(path).unwrap().as_slice()).unwrap();
@@ -22,7 +22,7 @@ fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
         }
     }
     assert!(headlines.len() > 15, "{name} has only {} samples", headlines.len());
-    let later = headlines.iter().skip_while(|headline| headline.level < Level::Warn);
+    let later = headlines.iter().skip_while(|headline| headline.level < Level::Warn && headline.since.is_none());
     let mut names: Vec<_> = later.map(|headline| headline.name).collect();
     names.dedup();
     names

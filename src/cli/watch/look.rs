@@ -125,11 +125,9 @@ fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
     progress.passes >= PASSES_FOR_RATES && (progress.lasted >= LISTEN_WITHIN || knows_wakeups(watch))
 }
 
-/// Whether a queue has no finding, but it's too early to call it healthy.
+/// Whether it's too early to call a queue healthy, or stopped.
 fn awaits_answers(watch: &Watch) -> bool {
-    watch.newest().any(|sample| {
-        watch.facts(sample).health().too_early().is_some() && watch.diagnose(sample).level < Level::Warn
-    })
+    watch.newest().any(|sample| watch.facts(sample).needs_longer_look(watch.diagnose(sample).level))
 }
 
 /// Whether no job waits or runs, and the notification queue is empty.

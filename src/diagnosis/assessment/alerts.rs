@@ -116,8 +116,10 @@ impl QueueAlerts {
         let mut changes = Vec::new();
         for (alert, state) in FINDINGS.iter().zip(&mut self.states) {
             let judged = alert.judge(facts);
-            let (fires, ends) = (alert.fires_after_s(facts), alert.ends_after_s(facts));
-            if let Some(fired) = state.step(&judged.verdict, at, dt, fires, ends) {
+            let fires = if judged.is_pending() { f64::INFINITY } else { alert.fires_after_s(facts) };
+            let is_harmless_again = judged.is_pending() && state.phase.is_firing();
+            let verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
+            if let Some(fired) = state.step(verdict, at, dt, fires, alert.ends_after_s(facts)) {
                 changes.push(Change {
                     alert,
                     fired,

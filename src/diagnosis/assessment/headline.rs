@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::health::{Answer, WAITS};
 use super::onset::{self, Watched};
+use super::ranking::problems_among;
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
@@ -37,6 +38,8 @@ pub struct Diagnosis {
     pub detail: String,
     /// When the problem began. `None` if there is none.
     pub since: Option<Since>,
+    /// Whether it's a suspicion that is too young for an alarm. Its level is ok.
+    pub is_pending: bool,
 }
 
 fn answer(
@@ -45,7 +48,14 @@ fn answer(
     headline: impl Into<String>,
     detail: impl Into<String>,
 ) -> Diagnosis {
-    Diagnosis { name, level, headline: headline.into(), detail: detail.into(), since: None }
+    Diagnosis {
+        name,
+        level,
+        headline: headline.into(),
+        detail: detail.into(),
+        since: None,
+        is_pending: false,
+    }
 }
 
 /// Reports the most serious problem or, if there is none, how well work is getting done.
@@ -70,13 +80,19 @@ pub(in crate::diagnosis) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) 
     let facts = Facts { trend: e.series.trend(e.mono), ..facts };
     let mut found =
         worst_finding(facts, e, counts).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts));
+    if found.is_pending {
+        let otherwise = flow(facts);
+        if otherwise.level == Level::Unknown {
+            found = otherwise;
+        }
+    }
     let survey =
         facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
     if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
         found.detail += &format!(" · oldest page read {}", ago(seconds));
     }
     let Some(paused) = describe_pauses(facts) else { return found };
-    if found.level > Level::Ok {
+    if found.level > Level::Ok || found.is_pending {
         found.detail += &format!(" · {paused}");
         return found;
     }
@@ -126,27 +142,6 @@ pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding
     problems_among(facts, alerts, |_| true)
 }
 
-pub(in crate::diagnosis) fn problems_among(
-    facts: Facts<'_>,
-    alerts: &QueueAlerts,
-    counts: impl Fn(&Finding) -> bool,
-) -> Vec<(&'static Finding, Judged)> {
-    let wanted = alerts.all().filter(|(finding, _)| counts(finding));
-    let judged = wanted.map(|(finding, state)| (finding, state.phase, finding.judge(facts)));
-    let mut found: Vec<_> = judged
-        .filter(|(_, phase, judged)| judged.verdict == Verdict::Bad || phase.is_firing())
-        .map(|(finding, _, judged)| (finding, judged))
-        .collect();
-    found.sort_by_key(|(finding, judged)| {
-        (
-            judged.verdict.why_unjudged().is_some(),
-            std::cmp::Reverse(finding.level),
-            judged.verdict != Verdict::Bad,
-        )
-    });
-    found
-}
-
 fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
     let found = problems_among(facts, e.alerts, counts);
     let (finding, judged) = found.first()?;
@@ -171,7 +166,8 @@ pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diag
         }
         return answer("recovering", Level::Warn, "recovering", detail);
     }
-    answer(finding.name, finding.level, finding.title_for(judged), &judged.detail)
+    let said = answer(finding.name, finding.level_for(judged), finding.title_for(judged), &judged.detail);
+    Diagnosis { is_pending: judged.is_pending(), ..said }
 }
 
 pub(in crate::diagnosis) fn start_of(
@@ -216,9 +212,6 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
-    if let Some(spot) = facts.blind_spot() {
-        return unknown(format!("{text} ready, wait time unknown: {} · {rates}", spot.why));
-    }
     let health = facts.health();
     // Without a backlog, the line fits into 80 columns.
     let has_backlog = *waiting >= BACKLOG || facts.oldest() >= WAITS;
@@ -239,18 +232,14 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
         parts.push(next_scheduled(facts));
     }
     let detail = parts.join(" · ");
-    let is_none_done = done.is_none_or(|done| done <= 0.0);
-    if *waiting > 0
-        && is_none_done
-        && let Some(why) = s.vitals.oldest_ready.trouble()
-    {
+    if let Answer::NotGot { why, .. } = &health.starts {
         return unknown(format!("{text} ready, wait time unknown: {why} · {rates}"));
     }
     if health.is_unknown() {
         return unknown(detail);
     }
     if facts.awaits_a_start() {
-        return answer("waiting", Level::Unknown, "waiting", detail);
+        return Diagnosis { is_pending: true, ..answer("waiting", Level::Ok, "waiting", detail) };
     }
     if end.is_some() && facts.oldest() > facts.shortest_patience(None) {
         return answer("catching-up", Level::Ok, "catching up", detail);

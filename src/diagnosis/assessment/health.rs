@@ -1,8 +1,12 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
+use crate::diagnosis::constants::STOPPED_AFTER_S;
+use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::findings::failing::one_type_may_fail;
 use crate::diagnosis::findings::job_runs_long;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::diagnosis::rule::figures::OLDEST;
+use crate::diagnosis::rule::finding::{Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
@@ -88,6 +92,27 @@ impl Facts<'_> {
         self.oldest() >= WAITS && !seems_to_move && matches!(starts(self), Answer::TooEarly(_))
     }
 
+    /// Why waiting jobs have no age, if none was seen to start either.
+    fn why_wait_is_unknown(self) -> Option<Trouble> {
+        if self.awaited_ready()? == 0 || self.quiet_s().is_some_and(|quiet| quiet <= STOPPED_AFTER_S) {
+            return None;
+        }
+        self.sample.vitals.oldest_ready.trouble().cloned()
+    }
+
+    /// Whether a few more seconds may show that things are better than this level says.
+    pub(crate) fn needs_longer_look(self, level: Level) -> bool {
+        if level < Level::Warn {
+            return self.health().too_early().is_some()
+                || matches!(self.why_wait_is_unknown(), Some(Trouble::NotApplicable(_)));
+        }
+        let mut causes =
+            FINDINGS.iter().filter(|finding| finding.level == Level::Critical && !finding.is_harm());
+        level == Level::Critical
+            && self.may_show_work()
+            && causes.all(|cause| cause.judge(self).verdict != Verdict::Bad)
+    }
+
     pub(crate) fn health(self) -> Health {
         Health { starts: starts(self), succeeds: succeeds(self), ends: ends(self) }
     }
@@ -98,10 +123,13 @@ fn starts(facts: Facts<'_>) -> Answer {
     if let Some(spot) = facts.blind_spot() {
         return Answer::NotGot { what: spot.figure, why: spot.why };
     }
-    if sample.counts.ready.current() == Some(&0) {
+    if facts.awaited_ready() == Some(0) {
         return Answer::Idle;
     }
     if !sample.vitals.oldest_ready.is_current() {
+        if let Some(why) = facts.why_wait_is_unknown() {
+            return Answer::NotGot { what: OLDEST, why: why.to_string() };
+        }
         return Answer::NotRecorded("how long jobs wait");
     }
     let has_started = match &sample.activity.pace {

@@ -6,3 +6,4 @@ pub(super) mod health;
 pub(super) mod onset;
 pub(super) mod problem;
 pub(super) mod problem_log;
+pub(super) mod ranking;

@@ -3,14 +3,16 @@
 use chrono::{DateTime, Utc};
 
 use super::headline::{self, Inputs};
+use super::ranking::problems_among;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Verdict};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Step, Summary};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::Trouble;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
+    /// It holds, but is too young for an alarm.
+    Pending,
     Open,
     /// Its alert fires, but the evidence can't be read.
     Unchecked,
@@ -22,6 +24,7 @@ pub(crate) enum Stage {
 impl Stage {
     pub(crate) fn word(self) -> &'static str {
         match self {
+            Self::Pending => "pending",
             Self::Open => "open",
             Self::Unchecked => "unchecked",
             Self::Recovering => "recovering",
@@ -34,6 +37,8 @@ impl Stage {
 pub(crate) struct Problem {
     pub finding: &'static Finding,
     pub stage: Stage,
+    /// Its level while it's open.
+    level: Level,
     pub summary: Summary,
     pub since: Option<Since>,
     pub until: Option<DateTime<Utc>>,
@@ -46,14 +51,14 @@ impl Problem {
         stage: Stage,
         Spell { summary, since, until }: Spell,
     ) -> Self {
-        Self { finding, stage, summary, since, until, consequences: Vec::new() }
+        Self { finding, stage, level: finding.level, summary, since, until, consequences: Vec::new() }
     }
 
     pub(crate) fn level(&self) -> Level {
         match self.stage {
-            Stage::Open | Stage::Unchecked => self.finding.level,
+            Stage::Open | Stage::Unchecked => self.level,
             Stage::Recovering => Level::Warn,
-            Stage::Over => Level::Ok,
+            Stage::Pending | Stage::Over => Level::Ok,
         }
     }
 
@@ -75,7 +80,7 @@ impl Problem {
     }
 
     fn fold(&mut self, consequence: Self) {
-        if consequence.stage != Stage::Open {
+        if !matches!(consequence.stage, Stage::Open | Stage::Pending) {
             return;
         }
         if self.summary.stuck.is_none() && consequence.summary.stuck.is_some() {
@@ -95,7 +100,7 @@ pub(in crate::diagnosis) fn current(
     counts: impl Fn(&Finding) -> bool,
 ) -> Vec<Problem> {
     let mut rows: Vec<Problem> = Vec::new();
-    for (finding, judged) in headline::problems_among(facts, inputs.alerts, counts) {
+    for (finding, judged) in problems_among(facts, inputs.alerts, counts) {
         for problem in of_finding(facts, inputs, finding, judged) {
             match rows.iter_mut().find(|row| row.explains(&problem)) {
                 Some(cause) => cause.fold(problem),
@@ -113,6 +118,7 @@ fn of_finding(
     judged: Judged,
 ) -> Vec<Problem> {
     let said = headline::describe(finding, &judged);
+    let is_unchecked = judged.is_unchecked();
     let plain = Summary {
         title: said.headline,
         evidence: said.detail,
@@ -120,7 +126,6 @@ fn of_finding(
         ..Summary::default()
     };
     if judged.verdict != Verdict::Bad {
-        let is_unchecked = judged.verdict.why_unjudged().is_some_and(|why| why != Trouble::ONLY_PRIMARY);
         let stage = if is_unchecked { Stage::Unchecked } else { Stage::Recovering };
         return vec![Problem::new(finding, stage, Spell { summary: plain, since: None, until: None })];
     }
@@ -131,7 +136,11 @@ fn of_finding(
     let mut rows = Vec::new();
     for summary in summaries {
         let since = Some(headline::start_of(facts, inputs, finding, &summary.culprits));
-        rows.push(Problem::new(finding, Stage::Open, Spell { summary, since, until: None }));
+        let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
+        rows.push(Problem {
+            level: said.level,
+            ..Problem::new(finding, stage, Spell { summary, since, until: None })
+        });
     }
     rows
 }

@@ -62,11 +62,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !grows {
         return Judged::good("no");
     }
-    Judged::bad(rate(growth)).blaming(facts.worst_type(|of| of.jobs as f64)).because(format!(
-        "{} · {} in · {} done, grows by {}",
-        facts.waiting(),
-        rate(arrived),
-        rate(done),
-        rate(growth)
-    ))
+    Judged::bad(rate(growth))
+        .pending_until(facts.is_any_late())
+        .blaming(facts.worst_type(|of| of.jobs as f64))
+        .because(format!(
+            "{} · {} in · {} done, grows by {}",
+            facts.waiting(),
+            rate(arrived),
+            rate(done),
+            rate(growth)
+        ))
 }

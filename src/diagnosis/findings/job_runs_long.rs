@@ -1,6 +1,7 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::constants::STOPPED_AFTER_S;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::model::Lease;
@@ -32,7 +33,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let mut judge = LeaseJudge::new(facts);
     let mut long = Vec::new();
     let mut has_undated = false;
-    for lease in leases {
+    for lease in leases.iter().filter(|lease| !facts.is_forgotten(lease)) {
         match judge.standing(lease) {
             Standing::Long(run) => long.push((lease, run)),
             Standing::Undated => has_undated = true,
@@ -52,7 +53,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         0 => String::new(),
         others => format!(" · and {}", counted(others as u64, "other job")),
     };
-    let mut judged = Judged::bad(counted(long.len() as u64, "job"));
+    let is_beyond_limit = long.iter().any(|(_, run)| !matches!(run.limit.basis, Basis::OwnPast { .. }));
+    let is_ripe = is_beyond_limit || run.seconds >= STOPPED_AFTER_S || facts.is_any_late();
+    let mut judged = Judged::bad(counted(long.len() as u64, "job")).pending_until(is_ripe);
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job probably takes far too long");
     }

@@ -11,6 +11,7 @@ pub(super) mod job_repeats;
 pub(super) mod job_runs_long;
 pub(super) mod jobs_blocked;
 pub(super) mod leases_expired;
+pub(super) mod leftovers;
 pub(super) mod listener_not_reading;
 pub(super) mod listener_transaction;
 pub(super) mod never_claimed;
@@ -27,10 +28,12 @@ pub(super) mod read_only;
 pub(super) mod reconnect_slow;
 pub(super) mod rows_locked;
 pub(super) mod scheduled_overdue;
+pub(super) mod stopped;
 pub(super) mod table_locked;
 pub(super) mod table_missing;
 pub(super) mod type_waits;
 pub(super) mod unknown_state;
+pub(super) mod very_late;
 pub(super) mod wake_ups_missing;
 pub(super) mod worker_gone;
 pub(super) mod worker_stuck;
@@ -80,7 +83,18 @@ pub static FINDINGS: &[Finding] = &[
     notify_queue_grows::FINDING,
     reconnect_slow::FINDING,
     unknown_state::FINDING,
+    stopped::FINDING,
+    very_late::FINDING,
+    leftovers::FINDING,
 ];
+
+impl Finding {
+    /// Whether it says why some jobs wait, or all.
+    fn explains_waiting(&self) -> bool {
+        self.delays_jobs()
+            || [type_waits::FINDING, never_claimed::FINDING, jobs_blocked::FINDING].contains(self)
+    }
+}
 
 /// Whether a finding is the same for all queues of a database, and so is reported once.
 pub fn is_server_wide(finding: &Finding) -> bool {

@@ -1,6 +1,8 @@
 //! Jobs are due, and nobody works on them.
 
-use super::{Clues, Culprit, Facts, Judged, Since, figures, finding};
+use chrono::{DateTime, Utc};
+
+use super::{Clues, Culprit, Facts, Judged, Since, Verdict, figures, finding};
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::model::{LibraryWorker, Trouble};
@@ -29,10 +31,32 @@ const RECENT: f64 = 20.0;
 const MOMENT: f64 = 2.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
+    let judged = find_absence(facts);
+    let is_ripe = judged.verdict == Verdict::Bad && !may_be_deploy(facts);
+    judged.pending_until(is_ripe)
+}
+
+/// Whether workers were there, left in order, and have made no job late so far.
+fn may_be_deploy(facts: Facts<'_>) -> bool {
+    let sample = facts.sample;
+    let Some(pace) = &sample.activity.pace else { return false };
+    // The row of a worker that died before the last job ran is from an earlier crash.
+    let was_at_work = |last_beat: DateTime<Utc>, dead_after_s: f64| {
+        pace.last_progress.is_none_or(|last| (last - last_beat).as_seconds_f64() < dead_after_s)
+    };
+    let mut others = facts.library_workers().into_iter().flatten();
+    let has_crashed = abandoned_jobs(facts).is_some()
+        || facts.gone_workers().any(|w| was_at_work(w.seen_at, RECENT))
+        || others.any(|w| facts.is_gone(&w.name) && was_at_work(w.seen_at, w.dead_after_s));
+    let is_in_time = sample.vitals.oldest_ready.is_current() && !facts.is_any_late();
+    pace.had_worker && is_in_time && !has_crashed && !facts.limits.has_own_broken_for()
+}
+
+fn find_absence(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let c = &s.counts;
     // A library's table may lack the index for its leases.
-    let only_ready = c.ready.current().copied().filter(|_| facts.reports_no_workers());
+    let only_ready = if facts.reports_no_workers() { facts.awaited_ready() } else { None };
     let Some(due) = facts.due().or(only_ready) else {
         return Judged::unread(if c.ready.is_current() { &c.expired } else { &c.ready });
     };

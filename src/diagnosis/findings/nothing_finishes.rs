@@ -72,11 +72,12 @@ fn judge(facts: Facts<'_>) -> Judged {
         done.is_none_or(|done| *done <= 0.0) && still > 0.0 && still >= patience(facts, leases);
     // Workers that poll leave new jobs waiting for a while, however free they are.
     let waits_long = facts.usual_pause().is_none_or(|pause| facts.oldest_free() > pause * 2.0 + 2.0);
-    let is_waiting = s.counts.ready.current().is_some_and(|ready| *ready > 0) && waits_long;
+    let is_waiting = facts.awaited_ready() > Some(0) && waits_long;
     let figure = counted(running, "job");
     let longest = leases.iter().filter(|lease| lease.since.is_some()).min_by_key(|lease| lease.since);
     let culprits = longest.into_iter().flat_map(Culprit::of_lease);
     Judged::bad_if(running > 0 && is_waiting && stands_still, figure.clone())
+        .pending_until(facts.is_any_late() || !s.vitals.oldest_ready.is_current())
         .blaming(culprits)
         .because(format!("{figure} running, none finished for {} · {}", age(still), facts.waiting()))
 }

@@ -11,7 +11,7 @@ finding! {
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,
-    began: Began::By(|clues| clues.ago(clues.facts.standstill()?.seconds)),
+    began: Began::By(|clues| clues.standstill_start()),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Symptom,
@@ -44,7 +44,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .flatten()
         .any(|w| w.silent_s(s.taken_at) < still.seconds / 2.0);
     let title = has_beaten.then_some("workers are alive, but take no job");
-    Judged { title, ..Judged::bad(age(still.seconds)) }.because(format!(
+    Judged { title, ..Judged::bad(age(still.seconds)) }.pending_until(facts.is_any_late()).because(format!(
         "none has started for {}{} · {} · {}{}",
         age(still.seconds),
         facts.about_usual_pause(),

@@ -15,19 +15,18 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
-    folds: Folds::Under(|cause| {
-        cause.delays_jobs() || [super::type_waits::FINDING, super::never_claimed::FINDING, super::jobs_blocked::FINDING].contains(cause)
-    }),
+    folds: Folds::Under(|cause| cause.explains_waiting() || *cause == super::stopped::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
-    if facts.has_type_limits() && facts.backlog.is_none() && facts.oldest() > 0.0 {
-        return Judged::not_applicable("types have their own limits, and weren't counted yet");
+    if let Some(unjudged) = facts.why_lateness_is_unknown() {
+        return unjudged;
     }
-    let judged = Judged::above(&s.vitals.oldest_ready, facts.thresholds().oldest_ready_s, age);
+    let oldest = s.vitals.oldest_ready.map(|seconds| seconds.map(|_| facts.oldest()));
+    let judged = Judged::above(&oldest, facts.thresholds().oldest_ready_s, age);
     let known = |mean: Option<f64>, last: &crate::model::Reading<f64>| {
         mean.or(last.current().copied()).map_or_else(|| "—".to_owned(), rate)
     };

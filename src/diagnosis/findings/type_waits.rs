@@ -41,22 +41,31 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !backlog.ready.is_current() {
         return Judged::unread(&backlog.ready);
     }
-    let types = waiting_types(facts);
+    let mut types = waiting_types(facts);
+    // The age of such a type is that of a leftover.
+    if !facts.leftover_jobs().is_empty() {
+        types.retain(|of| oldest(of) <= facts.oldest() + SAME);
+    }
     let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of, &types)?)))
     else {
-        return judge_standstill(facts, &types);
+        return judge_standstill(facts, &types).pending_until(facts.is_any_late());
     };
     let waited = age(oldest(first));
+    let since_read_s = (facts.sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
+    let is_late = oldest(first) + since_read_s > facts.wait_limit(Some(&first.job_type));
     let culprit = Culprit::Type(first.job_type.clone());
-    Judged::bad(format!("{} for {waited}", first.job_type)).blaming([culprit]).because(format!(
-        "{} {} wait for up to {waited} · {reason}",
-        backlog
-            .ready
-            .value()
-            .map_or(Quality::Exact, |ready| ready.quality_of(&first.key))
-            .count(first.jobs),
-        first.job_type
-    ))
+    Judged::bad(format!("{} for {waited}", first.job_type))
+        .pending_until(is_late)
+        .blaming([culprit])
+        .because(format!(
+            "{} {} wait for up to {waited} · {reason}",
+            backlog
+                .ready
+                .value()
+                .map_or(Quality::Exact, |ready| ready.quality_of(&first.key))
+                .count(first.jobs),
+            first.job_type
+        ))
 }
 
 /// No type gets done, and the workers don't say what they serve.

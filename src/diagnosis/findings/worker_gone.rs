@@ -82,7 +82,7 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 fn find_orphans<'a>(facts: Facts<'a>, leases: &'a [Lease]) -> BTreeMap<(&'a str, Death), Vec<&'a Lease>> {
     let mut orphans: BTreeMap<_, Vec<&Lease>> = BTreeMap::new();
     let judge = LeaseJudge::new(facts);
-    for lease in leases.iter().filter(|l| !facts.pauses().iter().any(|pause| pause.covers(&l.job_type))) {
+    for lease in leases.iter().filter(|lease| facts.is_awaited(lease)) {
         if let Some(death) = judge.death(lease) {
             orphans.entry((lease.holder.as_str(), death)).or_default().push(lease);
         }

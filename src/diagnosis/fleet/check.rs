@@ -28,6 +28,7 @@ pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, S
         let (found, _) = find_problems(&watch.samples(), watch, ranges, with_server);
         let name = &database.member.name;
         problems.extend(found.all.into_iter().map(|(level, text)| (level, format!("{name} / {text}"))));
+        too_early.extend(found.pending.into_iter().map(|text| (Level::Ok, format!("{name} / {text}"))));
         unseen.extend(found.unseen);
         for sample in watch.newest() {
             if let Some(doubt) = watch.facts(sample).health().too_early() {

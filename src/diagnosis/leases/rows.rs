@@ -13,7 +13,7 @@ use crate::text::{age, counted};
 pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs> {
     let mut judge = LeaseJudge::new(facts);
     let mut leases = Vec::new();
-    for lease in facts.leases() {
+    for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
         if matches!(judge.standing(lease), Standing::Orphaned(_) | Standing::Expired) {
             leases.push(lease);
         }
@@ -37,7 +37,7 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     let mut judge = LeaseJudge::new(facts);
     let mut leases = Vec::new();
     let mut longest: Option<LongRun> = None;
-    for lease in facts.leases() {
+    for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
         if let Standing::Long(run) = judge.standing(lease) {
             leases.push(lease);
             if longest.is_none_or(|longest| run.seconds > longest.seconds) {
@@ -60,6 +60,15 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
     row.damage = format!("{held}; {compared}");
     vec![Summary { stuck: Some(stuck), step: Step::Look, ..row }]
+}
+
+/// The row of the leftovers. Nobody may want such an old job to run, so it leads to a look.
+pub(in crate::diagnosis) fn forgotten(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    let leases = facts.forgotten_leases();
+    if leases.is_empty() {
+        return vec![row];
+    }
+    vec![Summary { stuck: Some(collect(&leases, false)), step: Step::Look, ..row }]
 }
 
 fn quality(facts: Facts<'_>) -> Quality {

@@ -167,6 +167,8 @@ pub(in crate::diagnosis) enum Gauge {
     Explains(&'static str),
     /// `check` leaves the finding out if the user has set a range for the figure.
     YieldsTo(&'static str),
+    /// A harm, whose level passes to the finding that it folds under. In `check`, the user's critical range replaces it.
+    Harm(&'static str),
 }
 
 impl Gauge {
@@ -243,7 +245,7 @@ impl Finding {
 
     /// Whether the screen gives this figure the finding's level while the finding is bad.
     pub(crate) fn rates(&self, figure: &str) -> bool {
-        matches!(self.gauge, Gauge::Compares(name) | Gauge::Explains(name) if name == figure)
+        matches!(self.gauge, Gauge::Compares(name) | Gauge::Explains(name) | Gauge::Harm(name) if name == figure)
     }
 
     /// The key that shows the culprit.
@@ -262,7 +264,16 @@ impl Finding {
 
     /// Whether no job starts while this holds.
     pub(in crate::diagnosis) fn stops_queue(&self) -> bool {
-        self.level == Level::Critical && self.scope != Scope::Server
+        self.level == Level::Critical && self.scope != Scope::Server && !self.is_harm()
+    }
+
+    pub(in crate::diagnosis) fn is_harm(&self) -> bool {
+        matches!(self.gauge, Gauge::Harm(_))
+    }
+
+    /// Ok while it's pending, and critical if it explains a harm. Its alert always has the finding's own level.
+    pub fn level_for(&self, judged: &Judged) -> Level {
+        judged.level.unwrap_or(self.level)
     }
 
     /// Whether it explains why jobs wait.
@@ -330,6 +341,8 @@ pub struct Judged {
     /// The rows that the evidence points to. Empty unless the verdict is bad.
     pub(crate) culprits: Vec<Culprit>,
     pub(in crate::diagnosis) gap: Option<Gap>,
+    /// Replaces the finding's level.
+    pub(in crate::diagnosis) level: Option<Level>,
 }
 
 /// A reason for having no verdict that a healthy queue can have, too.
@@ -341,13 +354,50 @@ pub(in crate::diagnosis) enum Gap {
     HiddenSessions,
 }
 
+impl Facts<'_> {
+    /// The verdict of a finding about late jobs, if it can't be judged.
+    pub(in crate::diagnosis) fn why_lateness_is_unknown(&self) -> Option<Judged> {
+        let oldest = &self.sample.vitals.oldest_ready;
+        if self.has_type_limits() && self.backlog.is_none() && self.oldest() > 0.0 {
+            return Some(Judged::not_applicable("types have their own limits, and weren't counted yet"));
+        }
+        (!oldest.is_current()).then(|| Judged::unread(oldest))
+    }
+}
+
 /// A firing alert can only end when its value is below this share of the limit.
 const MARGIN: f64 = 0.9;
 
 impl Judged {
     fn new(verdict: Verdict, figure: impl Into<String>) -> Self {
         let figure = figure.into();
-        Self { verdict, detail: figure.clone(), figure, title: None, culprits: Vec::new(), gap: None }
+        Self {
+            verdict,
+            detail: figure.clone(),
+            figure,
+            title: None,
+            culprits: Vec::new(),
+            gap: None,
+            level: None,
+        }
+    }
+
+    /// Whether it holds, but is too young for an alarm.
+    pub fn is_pending(&self) -> bool {
+        self.level == Some(Level::Ok)
+    }
+
+    #[must_use]
+    pub(in crate::diagnosis) fn pending_until(mut self, is_ripe: bool) -> Self {
+        if self.verdict == Verdict::Bad && !is_ripe {
+            self.level = Some(Level::Ok);
+        }
+        self
+    }
+
+    /// Whether an alert must stay as it is. On a standby, the old primary's problem is over.
+    pub(in crate::diagnosis) fn is_unchecked(&self) -> bool {
+        self.verdict.why_unjudged().is_some_and(|why| why != Trouble::ONLY_PRIMARY)
     }
 
     pub(in crate::diagnosis) fn good(figure: impl Into<String>) -> Self {

@@ -60,6 +60,11 @@ impl Clues<'_> {
         Some(self.facts.oldest()).filter(|oldest| *oldest > 0.0)
     }
 
+    /// When the last job started or ended, or else when the first of the waiting ones became due.
+    pub(in crate::diagnosis) fn standstill_start(&self) -> Option<Since> {
+        self.quiet_for(Some(self.facts.oldest_free()))
+    }
+
     /// When jobs began to pile up.
     pub(in crate::diagnosis) fn backlog_start(&self) -> Option<Since> {
         let rebuilt =

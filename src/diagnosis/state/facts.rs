@@ -81,24 +81,36 @@ impl<'a> Facts<'a> {
         self.sample.pauses.value().map_or(&[], Vec::as_slice)
     }
 
-    /// Expired leases whose jobs aren't paused.
+    /// Expired leases whose jobs somebody waits for.
     pub(in crate::diagnosis) fn expired_leases(&self) -> impl Iterator<Item = &'a Lease> {
-        let (at, pauses) = (self.sample.taken_at, self.pauses());
-        let leases = self.sample.leases.current().into_iter().flatten();
-        leases.filter(move |l| l.has_lapsed(at) && !pauses.iter().any(|pause| pause.covers(&l.job_type)))
+        let facts = *self;
+        self.leases()
+            .iter()
+            .filter(move |lease| lease.has_lapsed(facts.sample.taken_at) && facts.is_awaited(lease))
+    }
+
+    /// Whether the lease's job is neither paused nor a leftover.
+    pub(in crate::diagnosis) fn is_awaited(&self, lease: &Lease) -> bool {
+        !self.is_forgotten(lease) && !self.pauses().iter().any(|pause| pause.covers(&lease.job_type))
     }
 
     /// Ready jobs and expired leases, which a worker would claim now.
     pub(in crate::diagnosis) fn due(&self) -> Option<u64> {
-        let c = &self.sample.counts;
-        let expired = self.expired()?;
-        let is_paused = !self.pauses().is_empty() && self.sample.leases.is_current();
-        Some(c.ready.current()? + if is_paused { self.expired_leases().count() as u64 } else { expired })
+        let mut expired = self.expired()?;
+        if self.leases().iter().any(|lease| !self.is_awaited(lease)) {
+            expired = self.expired_leases().count() as u64;
+        }
+        Some(self.awaited_ready()? + expired)
     }
 
-    /// Seconds that a ready job is known to have waited. It proves no absence: see [`Facts::blind_spot`].
-    pub(in crate::diagnosis) fn oldest(&self) -> f64 {
-        self.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0)
+    /// The ready jobs, without the known leftovers.
+    pub(in crate::diagnosis) fn awaited_ready(&self) -> Option<u64> {
+        let ready = self.sample.counts.ready.current()?;
+        Some(if self.has_only_leftovers() {
+            0
+        } else {
+            ready.saturating_sub(self.leftover_jobs().len() as u64)
+        })
     }
 
     /// `1,204 ready, the oldest for 4m12s`.
@@ -132,7 +144,7 @@ impl<'a> Facts<'a> {
             || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
     }
 
-    /// Number of unexpired leases, excluding leases of workers known to be dead.
+    /// Number of unexpired leases, excluding leftovers and leases of workers known to be dead.
     pub(in crate::diagnosis) fn at_work(&self) -> Option<u64> {
         let c = &self.sample.counts;
         let live = c.running.current()?.saturating_sub(self.expired()?);
@@ -140,7 +152,9 @@ impl<'a> Facts<'a> {
         let gone = self.gone_names();
         let of_gone: u64 =
             holders.filter(|h| gone.contains(h.name.as_str())).map(|h| h.held - h.expired).sum();
-        Some(live.saturating_sub(of_gone))
+        let mut forgotten = self.forgotten_leases();
+        forgotten.retain(|lease| lease.expires.is_none() && !gone.contains(lease.holder.as_str()));
+        Some(live.saturating_sub(of_gone + forgotten.len() as u64))
     }
 
     /// Leases that are known to have expired. A lease without an end never is.

@@ -1,6 +1,7 @@
 //! When a backlog that shrinks will be gone.
 
 use super::facts::Facts;
+use crate::diagnosis::constants::STOPPED_AFTER_S;
 use crate::model::Quality;
 
 /// Arrival and completion rates that differ by less than this share count as equal.
@@ -9,6 +10,25 @@ const NOISE: f64 = 0.05;
 impl Facts<'_> {
     /// `empty in ~3m`. `None` unless the backlog shrinks.
     pub(in crate::diagnosis) fn forecast(&self) -> Option<String> {
+        let seconds = self.empty_in_s()?;
+        Some(match (self.sample.counts.ready.is_bound(), self.sample.flow.done.is_bound()) {
+            (true, true) => "shrinks".to_owned(),
+            (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
+            (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
+        })
+    }
+
+    /// Seconds until the backlog is gone, by the last seconds or the last minutes. A lower bound of the count promises nothing.
+    pub(in crate::diagnosis) fn worked_off_in_s(&self) -> Option<f64> {
+        let pace = self.sample.activity.pace.as_ref()?;
+        if self.sample.counts.ready.is_bound() || self.without_work_s() > STOPPED_AFTER_S {
+            return None;
+        }
+        let by_minutes = self.awaited_ready().zip(pace.shrinks_by).map(|(jobs, rate)| jobs as f64 / rate);
+        self.empty_in_s().into_iter().chain(by_minutes).min_by(f64::total_cmp)
+    }
+
+    fn empty_in_s(&self) -> Option<f64> {
         let (now, longer, ready) = (self.trend.now, self.trend.longer, &self.sample.counts.ready);
         // Other jobs may flow past the ones that wait. A count at its limit doesn't show that the backlog shrinks.
         let is_backlog = self.oldest() > self.shortest_patience(None);
@@ -24,12 +44,7 @@ impl Facts<'_> {
         let by_now = is_shrinking(now.done?, now.arrived?)?;
         let by_longer =
             longer.done.zip(longer.arrived).and_then(|(done, arrived)| is_shrinking(done, arrived));
-        let seconds = *ready.current()? as f64 / by_longer.filter(|_| self.trend.is_long).unwrap_or(by_now);
-        Some(match (ready.is_bound(), self.sample.flow.done.is_bound()) {
-            (true, true) => "shrinks".to_owned(),
-            (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
-            (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
-        })
+        Some(*ready.current()? as f64 / by_longer.filter(|_| self.trend.is_long).unwrap_or(by_now))
     }
 }
 

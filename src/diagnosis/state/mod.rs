@@ -4,6 +4,8 @@ pub(super) mod blind_spot;
 pub(super) mod claimed;
 pub(super) mod facts;
 pub(super) mod forecast;
+mod harm;
+mod leftovers;
 pub(super) mod limits;
 pub(super) mod listeners;
 pub(super) mod memo;

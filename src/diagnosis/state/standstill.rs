@@ -16,7 +16,7 @@ pub(in crate::diagnosis) struct Standstill {
 
 impl<'a> Facts<'a> {
     /// Age of the oldest ready job that isn't blocked or unclaimable.
-    pub(in crate::diagnosis) fn oldest_free(&self) -> f64 {
+    pub(crate) fn oldest_free(&self) -> f64 {
         match self.sample.activity.held_back.current() {
             Some(held) if !(held.blocked.is_empty() && held.unclaimable.is_empty()) => {
                 held.oldest_free_s.map_or(0.0, |free| free.min(self.oldest()))
@@ -26,7 +26,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Seconds since a job last started or ended, if that's known.
-    pub(in crate::diagnosis) fn quiet_s(&self) -> Option<f64> {
+    pub(crate) fn quiet_s(&self) -> Option<f64> {
         let last = self.sample.activity.pace.as_ref()?.last_progress?;
         Some((self.sample.taken_at - last).as_seconds_f64().max(0.0))
     }

@@ -5,11 +5,15 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use crate::diagnosis::Tracker;
+use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::health::Answer;
+use crate::diagnosis::assessment::ranking::problems_among;
+use crate::diagnosis::findings::oldest_ready;
 use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use crate::diagnosis::rule::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::{Clients, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
 
@@ -38,6 +42,8 @@ const REPORTS: &str = "workers' reports";
 #[derive(Default)]
 pub(in crate::diagnosis) struct Problems {
     pub all: Vec<(Level, String)>,
+    /// Suspicions that are too young for an alarm. An OK line names them.
+    pub pending: Vec<String>,
     /// Reasons already reported. If a table can't be read, all its figures are unknown for the same reason.
     reasons: BTreeSet<String>,
     /// What this role can't see on a healthy queue either. The line names it, but the state doesn't change.
@@ -70,11 +76,12 @@ pub(crate) fn check_listed(
     }
     let (mut problems, data) = find_problems(samples, tracker, ranges, true);
     problems.all.splice(0..0, unread.into_iter().map(|text| (Level::Unknown, text)));
-    let Problems { all: mut problems, unseen, .. } = problems;
+    let Problems { all: mut problems, pending, unseen, .. } = problems;
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
     let text = if problems.is_empty() {
-        samples.iter().map(|sample| describe_healthy(sample, tracker)).collect::<Vec<_>>().join(", ")
+        let figures = samples.iter().map(|sample| describe_healthy(sample, tracker));
+        pending.into_iter().chain(figures).collect::<Vec<_>>().join(", ")
     } else {
         problems.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(", ")
     };
@@ -136,11 +143,16 @@ fn lacks_sessions(finding: &Finding, judged: &Judged) -> bool {
 }
 
 /// Whether the ranges of a figure decide in place of this finding.
-fn is_replaced(finding: &Finding, sample: &Sample, ranges: &Ranges) -> bool {
+fn is_replaced(finding: &Finding, facts: Facts<'_>, ranges: &Ranges) -> bool {
+    let sample = facts.sample;
+    let has = |list: &[(String, Range)], figure: &str| list.iter().any(|(name, _)| name == figure);
     match finding.gauge {
+        Gauge::Harm(figure) => has(&ranges.critical, figure),
+        Gauge::Compares(OLDEST) => has(&ranges.warning, OLDEST),
+        Gauge::Explains(OLDEST) => has(&ranges.warning, OLDEST) && facts.forgotten_leases().is_empty(),
         Gauge::Compares(_) => true,
         Gauge::YieldsTo(figure) => {
-            ranges.warning.iter().chain(&ranges.critical).any(|(name, _)| name == figure)
+            (has(&ranges.warning, figure) || has(&ranges.critical, figure))
                 && Figure::find(figure).is_some_and(|figure| (figure.read)(sample).is_current())
         }
         Gauge::Explains(_) | Gauge::None => false,
@@ -163,19 +175,31 @@ fn check_findings(
     if sample.workers.trouble().is_some_and(is_about_reports) {
         problems.unseen.insert(REPORTS);
     }
-    for finding in FINDINGS.iter().filter(|f| is_wanted(f) && !is_replaced(f, sample, ranges)) {
+    let counts = |finding: &Finding| is_wanted(finding) && !is_replaced(finding, facts, ranges);
+    let found = problems_among(facts, &QueueAlerts::default(), counts);
+    for (place, (finding, judged)) in found.iter().enumerate() {
+        let text = describe_problem(sample, finding, judged);
+        if judged.is_pending() {
+            problems.pending.push(format!("{text} (pending)"));
+        } else if place == 0 || !finding.is_harm() {
+            problems.all.push((finding.level_for(judged), text));
+        }
+    }
+    // The figure itself says why it's unknown.
+    for finding in FINDINGS.iter().filter(|finding| counts(finding) && !finding.rates(OLDEST)) {
         let judged = finding.judge(facts);
         match &judged.verdict {
-            Verdict::Bad => {
-                problems.all.push((finding.level, describe_problem(sample, finding, &judged)));
-            }
             Verdict::Unknown(_) if lacks_sessions(finding, &judged) => {
                 problems.unseen.insert(SESSIONS);
             }
             Verdict::Unknown(why) => {
                 problems.add_unknown(format!("{}: can't check {:?}:", sample.queue, finding.title), why);
             }
-            Verdict::Good | Verdict::Near | Verdict::NotApplicable(_) | Verdict::Skipped(_) => {}
+            Verdict::Bad
+            | Verdict::Good
+            | Verdict::Near
+            | Verdict::NotApplicable(_)
+            | Verdict::Skipped(_) => {}
         }
     }
 }
@@ -217,6 +241,11 @@ fn check_figure(
     match (reading.current(), reading.trouble()) {
         (Some(Some(value)), _) => {
             let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value) && !is_open(r, *value));
+            // The findings know which jobs are leftovers, and whether a backlog is being worked off.
+            let is_judged = figure.name == OLDEST
+                && oldest_ready::FINDING.judge(facts).verdict.why_unjudged().is_none();
+            let [warning, critical] =
+                if is_judged { [own_warning, own_critical] } else { [warning, critical] };
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
                 problems.all.push((

@@ -134,7 +134,14 @@ impl RowFigures {
 }
 
 pub(crate) fn verdict(name: &'static str, level: Level, headline: &str, detail: &str) -> Diagnosis {
-    Diagnosis { name, level, headline: headline.to_owned(), detail: detail.to_owned(), since: None }
+    Diagnosis {
+        name,
+        level,
+        headline: headline.to_owned(),
+        detail: detail.to_owned(),
+        since: None,
+        is_pending: false,
+    }
 }
 
 /// Worst first. Among equals, a server comes before its queues. Figures don't count, so that rows keep

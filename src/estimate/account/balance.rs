@@ -12,8 +12,6 @@ pub(in crate::estimate) struct Balance {
     /// The passes within [`DONE_WINDOW`], oldest first.
     earlier: Vec<JobCounts>,
     inserts: LaggingCounter,
-    /// Jobs that seem to have left, and haven't counted as progress yet.
-    unconfirmed: i64,
 }
 
 /// What one pass adds to the account.
@@ -48,25 +46,10 @@ impl Balance {
             },
         };
         self.inserts.doubt(&mut flow, now.at);
-        let turnover = self.turnover(&now);
+        let turnover = self.earlier.last().and_then(|last| now.turnover_since(last));
         self.earlier.retain(|earlier| now.at - earlier.at < DONE_WINDOW);
         self.earlier.push(now);
         Entry { flow, turnover }
-    }
-
-    /// An insert that isn't committed yet looks like a job that left. So while jobs wait, the next pass has to confirm it.
-    fn turnover(&mut self, now: &JobCounts) -> Option<Turnover> {
-        let before = std::mem::take(&mut self.unconfirmed);
-        let last = self.earlier.last()?;
-        let mut turnover = now.turnover_since(last)?;
-        if let Some(finished) = now.finished_since(last) {
-            let open = before + finished;
-            let confirmed = if now.has_ready { open.min(before) } else { open };
-            // Jobs that come back from done would hide all progress for a long time.
-            self.unconfirmed = (open - confirmed.max(0)).max(turnover.inserted.max(1).saturating_mul(-10));
-            turnover.has_any_left = confirmed > 0;
-        }
-        Some(turnover)
     }
 
     fn arrival_rate(&self, now: &JobCounts) -> Result<f64, Trouble> {
@@ -84,10 +67,6 @@ impl Balance {
         }
         Reading::unknown(match self.arrival_rate(now) {
             _ if self.earlier.is_empty() => needs_second_sample(),
-            // Reading the jobs needs no right on their sequence.
-            Err(Trouble::NoPrivilege) => {
-                Trouble::NotApplicable("no privilege to read the id sequence".to_owned())
-            }
             Err(why) => why,
             Ok(_) => {
                 Trouble::NotApplicable("not all counts are exact, and no worker is reporting".to_owned())
@@ -157,24 +136,12 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_that_catches_up_is_no_progress_and_no_rate() {
+    fn a_counter_that_catches_up_is_no_rate() {
         let mut balance = Balance::default();
         for (second, inserts) in (0..).zip([0, 4, 7, 12, 15, 18, 21]) {
             let entry =
                 balance.add(counts(second, inserts, Some(60 + 3 * second)), true, &WorkerRates::default());
-            assert!(!entry.turnover.unwrap_or_default().has_any_left, "second {second}");
             assert_eq!(entry.flow.done.current().unwrap_or(&0.0), &0.0, "second {second}");
-        }
-    }
-
-    #[test]
-    fn while_jobs_wait_the_next_pass_confirms_that_one_has_left() {
-        for (ready, has_any_left) in [(5, true), (6, false)] {
-            let mut balance = Balance::default();
-            let passes = [counts(0, 0, Some(5)), counts(1, 1, Some(5)), counts(2, 1, Some(ready))];
-            let found = passes
-                .map(|pass| balance.add(pass, false, &WorkerRates::default()).turnover.unwrap_or_default());
-            assert_eq!(found.map(|turnover| turnover.has_any_left), [false, false, has_any_left]);
         }
     }
 }

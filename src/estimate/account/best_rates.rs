@@ -1,6 +1,9 @@
 //! Gives each rate its best source: the table's own times, or else the account.
 
 use super::ends::{Ends, SHORTEST_SPELL_S, Step, logged_failures};
+use crate::config::Thresholds;
+use crate::diagnosis::Facts;
+use crate::diagnosis::constants::{JUST_NOW_S, WAITS_S};
 use crate::model::{Attempts, Quality, Reading, Sample, Trouble};
 
 /// From this share of the new rows, retries make the rate of arrivals wrong.
@@ -17,6 +20,18 @@ pub(in crate::estimate) fn correct_rates(sample: &mut Sample, ends: &Ends) {
     if sample.ways.is_foreign {
         leave_out_deleted_failures(sample);
         add_failure_rate(sample, span);
+    }
+}
+
+/// Upserts and rollbacks use up ids, too. So missing ids aren't finished jobs while jobs wait and none is seen to move.
+pub(in crate::estimate) fn doubt_done_rate(sample: &mut Sample, limits: &Thresholds) {
+    let Some(pace) = &sample.activity.pace else { return };
+    let facts = Facts::new(sample, None, limits, 0.0);
+    let stands_still =
+        facts.oldest_free() >= WAITS_S && facts.quiet_s().is_none_or(|quiet| quiet >= JUST_NOW_S);
+    let is_by_ids = sample.survey.is_none() && !sample.flow.failed.is_current();
+    if stands_still && is_by_ids && !pace.may_move && sample.flow.done.current() > Some(&0.0) {
+        sample.flow.done = Reading::at_least(0.0, sample.taken_at);
     }
 }
 
@@ -93,7 +108,7 @@ mod tests {
     #[test]
     fn retries_are_no_arrivals_and_failures_have_a_rate() {
         // Two jobs a second, with three rows each.
-        let turnover = Turnover { seconds: 1.0, inserted: 6, gone: 4, failed: Some(2), has_any_left: true };
+        let turnover = Turnover { seconds: 1.0, inserted: 6, gone: 4, failed: Some(2) };
         let mut ends = Ends::default();
         let mut sample = Sample::default();
         sample.ways.is_foreign = true;

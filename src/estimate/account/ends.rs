@@ -292,13 +292,8 @@ mod tests {
             sample.ways.is_foreign = true;
             let inserted = i64::from(*rows);
             let failed = *failures as i64;
-            sample.activity.turnover = Some(Turnover {
-                seconds: 1.0,
-                inserted,
-                gone: inserted - failed,
-                failed: Some(failed),
-                has_any_left: false,
-            });
+            sample.activity.turnover =
+                Some(Turnover { seconds: 1.0, inserted, gone: inserted - failed, failed: Some(failed) });
             change(&mut sample);
             ends.update(&mut sample);
         }

@@ -17,7 +17,6 @@ pub(in crate::estimate) struct JobCounts {
     failed: Option<i64>,
     /// Whether the table can't tell some state, whose jobs are then in neither sum.
     lacks_state: bool,
-    pub(super) has_ready: bool,
 }
 
 impl JobCounts {
@@ -34,7 +33,6 @@ impl JobCounts {
             lacks_state: is_lacking(&counts.failed) || rest.iter().copied().any(is_lacking),
             rest: rest.into_iter().map(exact).sum(),
             failed: exact(&counts.failed),
-            has_ready: counts.ready.current() != Some(&0),
         }
     }
 
@@ -66,13 +64,7 @@ impl JobCounts {
         let inserted = self.inserted_since(then).ok()?;
         let failed = self.failed.zip(then.failed).map(|(is, was)| is - was);
         let growth = self.rest? - then.rest? + failed.unwrap_or(0);
-        Some(Turnover {
-            seconds: self.seconds_since(then),
-            inserted,
-            gone: inserted - growth,
-            failed,
-            has_any_left: false,
-        })
+        Some(Turnover { seconds: self.seconds_since(then), inserted, gone: inserted - growth, failed })
     }
 
     /// `None` unless all states were counted both times.
@@ -105,6 +97,5 @@ pub(super) fn counts(second: i64, arrived: i64, ready: Option<i64>) -> JobCounts
         rest: ready,
         failed: Some(0),
         lacks_state: false,
-        has_ready: ready != Some(0),
     }
 }

@@ -9,6 +9,6 @@ mod job_counts;
 mod lagging_counter;
 
 pub(super) use balance::Balance;
-pub(super) use best_rates::correct_rates;
+pub(super) use best_rates::{correct_rates, doubt_done_rate};
 pub(super) use ends::Ends;
 pub(super) use job_counts::JobCounts;

@@ -92,6 +92,14 @@ pub(crate) fn by_case(action: JobAction, jobs: &[ShownJob]) -> impl Iterator<Ite
 }
 
 impl Queue {
+    /// The parts of a library's actions that may write to other tables, as one text.
+    pub(crate) fn action_statements(&self) -> String {
+        let actions = JobAction::ALL
+            .into_iter()
+            .filter_map(|action| self.inner.library.action(action).with_list.as_deref());
+        actions.collect::<Vec<_>>().join("\n")
+    }
+
     pub fn action_refusal(&self, action: JobAction) -> Option<String> {
         self.case_refusal(ActionCase::of(action, None))
     }

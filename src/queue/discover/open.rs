@@ -19,7 +19,7 @@ use crate::queue::observe::{look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
 use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
 use crate::queue::sql::{LibraryBuilder, Statements, Types, plain_library};
-use crate::queue::{BATCH, Inner, Queue};
+use crate::queue::{BATCH, IdSequence, Inner, Queue};
 use crate::text::{channel_problem, clean, quote_ident};
 
 #[derive(Debug, thiserror::Error)]
@@ -175,15 +175,18 @@ impl Table {
 }
 
 /// The identity or serial sequence behind the id. Its last value shows how many jobs arrived, without counting.
-async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> Option<String> {
+async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> Option<IdSequence> {
+    const SEQUENCE: &str = "\
+        select name, s.seqincrement = 1 and s.seqcache = 1 and has_sequence_privilege(name, 'select, usage') as counts_jobs
+        from pg_get_serial_sequence($1, $2) name join pg_sequence s on s.seqrelid = name::regclass";
     let id = match &profile.library {
         Some(library) => library.job.id.strip_prefix("t.").unwrap_or_default().trim_matches('"').to_owned(),
         None => profile.columns.id.clone(),
     };
     table.shape.column(&id)?;
     let params: [Param<'_>; 2] = [(&profile.relation(), Type::TEXT), (&id, Type::TEXT)];
-    let row = session.query_catalog_one("select pg_get_serial_sequence($1, $2)", &params).await.ok()?;
-    row.get(0)
+    let row = session.query_catalog_one(SEQUENCE, &params).await.ok()?;
+    Some(IdSequence { name: row.try_get("name").ok()?, counts_jobs: row.try_get("counts_jobs").ok()? })
 }
 
 /// Which audit tables this role may write to, and which tables are marked as scratch.

@@ -102,6 +102,13 @@ impl Queue {
         Ok(first.map_or(Ok(None), Err))
     }
 
+    /// Whether jobs can be looked up by their ids in each pass.
+    pub(crate) async fn can_find_jobs(&self, session: &Session) -> Result<bool, Error> {
+        let sql = self.inner.sql.activity.followed_jobs.replace("$1::text[]", "array[$1::text]");
+        let trial = Trial { sql: &sql, index: "", needs_order: false };
+        Ok(self.objection(session, Some(trial)).await?.is_none())
+    }
+
     /// Why a statement can't be used.
     async fn objection(
         &self,

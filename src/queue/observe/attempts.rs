@@ -28,7 +28,7 @@ impl Queue {
     ) -> Result<Option<Attempts>, Error> {
         let Some(source) = chosen(&plan.history)? else { return Ok(None) };
         let newest_id = async {
-            let is_needed = source.may_delete && self.inner.sequence.is_some() && !has_backlog;
+            let is_needed = source.may_delete && !self.arrivals_lag() && !has_backlog;
             if is_needed { self.arrived(session).await.ok().flatten() } else { None }
         };
         let params: [Param<'_>; 2] = [(&ROWS, Type::INT8), (&Attempts::MAX_TYPES, Type::INT8)];

@@ -98,7 +98,7 @@ async fn read_tables(session: &Session, queues: &[Queue]) -> Result<HashMap<Stri
 
 async fn ask_about(session: &Session, sql: &str, queues: &[Queue]) -> Result<Vec<Row>, Error> {
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
-    let sequences: Vec<Option<&str>> = queues.iter().map(|queue| queue.inner.sequence.as_deref()).collect();
+    let sequences: Vec<Option<&str>> = queues.iter().map(Queue::id_sequence).collect();
     session.query(sql, &[(&relations, Type::TEXT_ARRAY), (&sequences, Type::TEXT_ARRAY)]).await
 }
 

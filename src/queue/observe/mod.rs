@@ -9,6 +9,7 @@ mod attempts;
 mod audit_trail;
 mod causes;
 mod evidence;
+mod first_jobs;
 mod history;
 mod inspect;
 mod job_log;
@@ -33,6 +34,7 @@ mod worker_history;
 
 pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
+pub(crate) use first_jobs::{FirstJob, FoundJob};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
 pub(crate) use lease_summary::LeaseSummary;
 pub(crate) use library_workers::Connected;

@@ -6,7 +6,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{Counting, JobState, Lease, RunClues, as_age};
-use crate::postgres::{Error, Fields, Param, Session};
+use crate::postgres::{Error, Fields, Param, Session, column};
 use crate::queue::plans::Part;
 use crate::queue::profile::AttemptsCount;
 use crate::queue::{Queue, ReadFrom, shown_id, used_params};
@@ -113,25 +113,41 @@ impl Queue {
     }
 
     /// A number that grows with each new job: the last value of the id's sequence. For another library's table without
-    /// a sequence, it's the insert count from the server's statistics. `None`: no job was ever added.
+    /// a sequence to count by, it's the insert count from the server's statistics. `None`: no job was ever added.
     pub async fn arrived(&self, session: &Session) -> Result<Option<i64>, Error> {
-        let (sql, name) = match &self.inner.sequence {
-            Some(sequence) => ("select pg_sequence_last_value($1::text::regclass)", sequence.clone()),
-            // A partitioned table has no statistics of its own, and any other table has no partition tree.
-            None if self.profile().library.is_some() => (
-                "select coalesce(sum(pg_stat_get_tuples_inserted(relid))::int8,
-                                 pg_stat_get_tuples_inserted($1::text::regclass))
-                 from pg_partition_tree($1::text::regclass)",
-                self.profile().relation(),
+        // Without the right, PostgreSQL 18 answers null, as it does for a sequence that was never used.
+        const LAST_ID: &str = "select is_known, case when is_known then pg_sequence_last_value($1::text::regclass) end as arrived
+                               from has_sequence_privilege($1::text, 'select, usage') is_known";
+        let (row, why) = match &self.inner.sequence {
+            Some(sequence) if !self.arrivals_lag() => (
+                session.query_one(LAST_ID, &[(&sequence.name, Type::TEXT)]).await?,
+                "no privilege to read the id sequence",
             ),
-            None => return Err(Error::NotApplicable("the id has no sequence".to_owned())),
+            _ if self.profile().library.is_some() => {
+                let table = self.profile().relation();
+                let row =
+                    session.query_one(include_str!("sql/inserts.sql"), &[(&table, Type::TEXT)]).await?;
+                (row, "the server counts no inserts here")
+            }
+            _ => return Err(Error::NotApplicable("the id has no sequence".to_owned())),
         };
-        session.query_one(sql, &[(&name, Type::TEXT)]).await?.field(0)
+        if !column::<bool>(&row, "is_known")? {
+            return Err(Error::NotApplicable(why.to_owned()));
+        }
+        column(&row, "arrived")
     }
 
     /// Whether [`Queue::arrived`] goes by the server's statistics, which sessions report late and in lumps.
     pub(crate) fn arrivals_lag(&self) -> bool {
-        self.inner.sequence.is_none()
+        self.inner
+            .sequence
+            .as_ref()
+            .is_none_or(|sequence| !sequence.counts_jobs && self.profile().library.is_some())
+    }
+
+    /// The sequence behind the ids, quoted.
+    pub(crate) fn id_sequence(&self) -> Option<&str> {
+        self.inner.sequence.as_ref().map(|sequence| sequence.name.as_str())
     }
 
     /// Fails with the reason why a figure can't be shown.

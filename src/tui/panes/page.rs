@@ -2,7 +2,7 @@
 
 use crate::diagnosis::Culprit;
 use crate::text::{width, wrap};
-use crate::tui::paint::{Piece, level_symbol, shorten};
+use crate::tui::paint::{Badge, Piece, shorten};
 use crate::tui::widgets::rows::{Rows, fields};
 use crate::tui::{Role, Ui};
 
@@ -82,8 +82,9 @@ impl<'a> Page<'a> {
         for (finding, judged) in self.ui.app.problems(self.ui.now) {
             if judged.culprits.iter().any(&is_this) {
                 self.gap();
-                let title = format!("{} {}", level_symbol(finding.level), finding.title_for(&judged));
-                self.text(&title, Role::for_level(finding.level));
+                let badge = Badge::of(finding.level_for(&judged), judged.is_pending());
+                let title = format!("{} {}", badge.symbol, finding.title_for(&judged));
+                self.text(&title, badge.role);
                 self.text(&judged.detail, Role::Text);
             }
         }

@@ -4,7 +4,7 @@ use super::page::Page;
 use crate::config::keys::Action;
 use crate::diagnosis::views::queue_row::{QueueRow, RowKind};
 use crate::model::OutageKind;
-use crate::tui::paint::{Piece, level_symbol};
+use crate::tui::paint::{Badge, Piece};
 use crate::tui::widgets::rows::Rows;
 use crate::tui::{Role, Ui};
 
@@ -13,8 +13,8 @@ const NAMED: usize = 200;
 
 /// `✖ billing / jobs  PROD  no worker alive`.
 fn heading(ui: Ui<'_>, row: &QueueRow) -> Vec<Piece> {
-    let role = Role::for_level(row.level());
-    let mut pieces = vec![ui.piece(format!("{} ", level_symbol(row.level())), role)];
+    let Badge { symbol, role } = Badge::of(row.level(), row.verdict.is_pending);
+    let mut pieces = vec![ui.piece(format!("{symbol} "), role)];
     if !row.name.is_empty() {
         pieces.push(ui.piece(format!("{}  ", row.name), Role::Title));
     }

@@ -15,6 +15,7 @@ const WIDE: u16 = 100;
 pub(super) struct Entry {
     /// `None` for a problem that's over.
     pub level: Option<Level>,
+    pub is_pending: bool,
     pub title: String,
     /// The start and the damage.
     head: String,
@@ -30,6 +31,7 @@ impl Entry {
     pub(super) fn of_verdict(verdict: Diagnosis) -> Self {
         Self {
             level: Some(verdict.level),
+            is_pending: verdict.is_pending,
             title: verdict.headline,
             head: verdict.detail,
             rest: Vec::new(),
@@ -48,6 +50,9 @@ impl Entry {
     ) -> Self {
         let summary = &row.summary;
         let mut head = Vec::from_iter(describe_time(ui, row, columns));
+        if row.stage == Stage::Pending {
+            head.insert(0, "pending".to_owned());
+        }
         let mut rest = Vec::new();
         if summary.damage.is_empty() {
             head.push(summary.evidence.clone());
@@ -61,6 +66,7 @@ impl Entry {
         }
         Self {
             level: (row.stage != Stage::Over).then(|| row.level()),
+            is_pending: row.stage == Stage::Pending,
             title: shorten_middle(&summary.title, usize::from(columns / 2).max(36)),
             head: head.join(" · "),
             rest,

@@ -7,15 +7,15 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 
-use super::paint::{self, level_symbol, pieces_width, shorten_middle};
+use super::paint::{self, Badge, level_symbol, pieces_width, shorten_middle};
 use super::state::Msg;
 use super::state::lists::List;
 use super::state::table::Row;
 use super::{Role, Ui};
 use crate::config::keys::Action;
+use crate::diagnosis::Level;
 use crate::diagnosis::headline::describe_pauses;
 use crate::diagnosis::views::queue_row::QueueRow;
-use crate::diagnosis::{Level, Stage};
 use crate::text::count;
 use entry::{Entry, INDENT};
 use keys::Offer;
@@ -55,8 +55,11 @@ fn entries(ui: Ui<'_>, columns: u16) -> Vec<Entry> {
     let app = ui.app;
     let rows = app.problem_rows(ui.now);
     let mut entries = Vec::new();
-    if rows.first().is_none_or(|worst| worst.stage == Stage::Over) {
-        entries.push(Entry::of_verdict(app.diagnosis(ui.now)));
+    if rows.first().is_none_or(|worst| worst.level() == Level::Ok) {
+        let verdict = app.diagnosis(ui.now);
+        if rows.first().is_none_or(|worst| worst.finding.name != verdict.name) {
+            entries.push(Entry::of_verdict(verdict));
+        }
     }
     for (place, row) in rows.iter().enumerate() {
         let is_selected =
@@ -97,12 +100,14 @@ fn draw_entries(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entries: &[Entry], lin
 }
 
 fn draw_entry(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entry: &Entry, text: &[String]) {
-    let mut style = ui.style(entry.level.map_or(Role::Text, Role::for_level));
+    let over = Badge { symbol: "·", role: Role::Text };
+    let badge = entry.level.map_or(over, |level| Badge::of(level, entry.is_pending));
+    let mut style = ui.style(badge.role);
     if entry.level >= Some(Level::Warn) {
         style = style.add_modifier(Modifier::REVERSED);
     }
     let cursor = if entry.is_selected { "▶" } else { " " };
-    let title = format!("{cursor}{} {} ", entry.level.map_or("·", level_symbol), entry.title);
+    let title = format!("{cursor}{} {} ", badge.symbol, entry.title);
     let mut x = paint::draw_text(buf, area.x, area.y, area.width, &title, style) + 1;
     let mut cells = entry.room_beside(ui, area.width) as u16;
     let role = if entry.level.is_some() { Role::Text } else { Role::Dim };

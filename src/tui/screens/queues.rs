@@ -7,7 +7,7 @@ use crate::diagnosis::Level;
 use crate::diagnosis::views::queue_row::{QueueRow, RowKind, count_levels};
 use crate::model::Reading;
 use crate::text::{age, rate, width};
-use crate::tui::paint::{self, Piece, level_symbol, shorten};
+use crate::tui::paint::{self, Badge, Piece, level_symbol, shorten};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::{Column, Row};
 use crate::tui::state::{Board, QueueLine};
@@ -68,7 +68,8 @@ fn columns(board: &Board, room: u16) -> Vec<Column<QueueLine>> {
 }
 
 fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piece>> {
-    let level = Role::for_level(row.level());
+    let badge = Badge::of(row.level(), row.verdict.is_pending);
+    let level = badge.role;
     let verdict = &row.verdict;
     if row.kind == RowKind::Healthy {
         let sign = if board.is_folded { "+" } else { "-" };
@@ -80,13 +81,13 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
         ]];
     }
     let bar = ui.theme.bar(row.bar.as_deref());
-    let mark = ui.piece(format!("{} ", level_symbol(row.level())), level);
+    let mark = ui.piece(format!("{} ", badge.symbol), level);
     let mut name = vec![mark];
     let room = w[0].saturating_sub(MARK);
     name.extend(grid::text_cell(ui, &compact(&row.name, room), room, Role::Text));
     // Without room for the label, the target's colour takes the gap after the symbol.
     if let Some(bar) = bar.filter(|_| w[1] == 0 || row.label.is_none()) {
-        name.splice(..1, [ui.piece(level_symbol(row.level()), level), (" ".to_owned(), bar)]);
+        name.splice(..1, [ui.piece(badge.symbol, level), (" ".to_owned(), bar)]);
     }
     let label = row.label.iter().map(|label| (shorten(label, w[1]), bar.unwrap_or(ui.style(Role::Label))));
     let mut why = vec![ui.piece(&verdict.headline, level)];

@@ -106,6 +106,9 @@ fn line(
     };
     let (mark, role, word) = match state.phase {
         Phase::Firing { since: at } => (level_symbol(alert.level), Role::for_level(alert.level), since(at)),
+        Phase::Pending { .. } if judged.is_some_and(Judged::is_pending) => {
+            ("○", Role::Warn, "pending".to_owned())
+        }
         Phase::Pending { .. } => {
             let (seen, of) = (state.seen_s, facts.map_or(0.0, |f| alert.fires_after_s(f)));
             ("○", Role::Warn, format!("{} of {}", whole_seconds(seen), whole_seconds(of)))

@@ -23,6 +23,8 @@ pub(in crate::queue) struct ActivityStatements {
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
     pub other_states: Vec<OtherStatesSource>,
+    pub first_jobs: String,
+    pub followed_jobs: String,
     pub repeats: String,
     pub overdue: String,
     pub became_due: String,
@@ -49,6 +51,8 @@ impl ActivityStatements {
         let mut all: Vec<_> =
             numbered.map(|((name, sql), n)| (format!("{name}_{n}"), sql.as_str())).collect();
         let others = [
+            ("first_jobs", &self.first_jobs),
+            ("followed_jobs", &self.followed_jobs),
             ("repeats", &self.repeats),
             ("overdue", &self.overdue),
             ("became_due", &self.became_due),
@@ -75,6 +79,8 @@ impl LibraryBuilder<'_> {
                 .filter_map(|blocked| lists.held_back(blocked, missing))
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
+            first_jobs: self.first_in_line(missing),
+            followed_jobs: self.followed_jobs(),
             repeats: lists.repeats(missing),
             overdue: self.overdue(),
             became_due: self.became_due(missing),

@@ -2,6 +2,7 @@
 
 mod activity;
 mod errors;
+mod first_jobs;
 mod history;
 mod job_timings;
 mod last_hour;

@@ -17,8 +17,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -55,7 +56,8 @@ select {kind}, t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f

@@ -1,0 +1,63 @@
+//! Gives each finding that holds its level, and puts the worst first. Harm sets the level, and the best cause explains it.
+
+use std::cmp::Reverse;
+
+use super::alerts::QueueAlerts;
+use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Verdict};
+use crate::diagnosis::state::facts::Facts;
+
+/// The findings that `counts` accepts, and that hold or whose alerts still fire.
+pub(in crate::diagnosis) fn problems_among(
+    facts: Facts<'_>,
+    alerts: &QueueAlerts,
+    counts: impl Fn(&Finding) -> bool,
+) -> Vec<(&'static Finding, Judged)> {
+    let mut found = Vec::new();
+    for (finding, state) in alerts.all().filter(|(finding, _)| counts(finding)) {
+        let mut judged = finding.judge(facts);
+        if state.phase.is_firing() {
+            judged.level = None;
+        }
+        if judged.verdict == Verdict::Bad || state.phase.is_firing() {
+            found.push((finding, judged));
+        }
+    }
+    sort(&mut found);
+    let mut harms = Vec::new();
+    for (finding, judged) in &found {
+        if finding.is_harm() && (judged.verdict == Verdict::Bad || judged.is_unchecked()) {
+            harms.push(*finding);
+        }
+    }
+    for harm in harms {
+        let Folds::Under(is_cause) = harm.folds else { continue };
+        let mut open =
+            found.iter_mut().filter(|(_, judged)| judged.verdict == Verdict::Bad && !judged.is_pending());
+        if let Some((_, judged)) = open.find(|(finding, _)| is_cause(finding)) {
+            judged.level = Some(Level::Critical);
+        }
+        sort(&mut found);
+    }
+    found
+}
+
+/// Higher levels come first, and within a level what holds now. Then comes what can't be checked, and last what's pending.
+fn sort(found: &mut [(&'static Finding, Judged)]) {
+    found.sort_by_key(|(finding, judged)| {
+        let is_harm = finding.is_harm();
+        let holds = judged.verdict == Verdict::Bad;
+        // A harm stays until it's proven to be over, and then makes way for what still holds.
+        let level = if is_harm && !holds && !judged.is_unchecked() {
+            Level::Warn
+        } else {
+            finding.level_for(judged)
+        };
+        (
+            judged.is_pending(),
+            judged.verdict.why_unjudged().is_some() && !is_harm,
+            Reverse(level),
+            !holds,
+            is_harm,
+        )
+    });
+}

@@ -1,0 +1,41 @@
+//! Harm: a job has waited ten times its limit, and the backlog won't be gone soon.
+
+use super::{Facts, Judged, finding};
+use crate::diagnosis::constants::{VERY_LATE, WORKED_OFF_WITHIN_S};
+use crate::diagnosis::rule::figures;
+use crate::text::age;
+
+finding! {
+    name: "very-late",
+    title: "jobs are very late",
+    fires_when: "a job has waited ten times `oldest_ready`, and the backlog won't be gone within an hour",
+    gauge: Gauge::Harm(figures::OLDEST),
+    level: Level::Critical,
+    lasts: Lasts::ValueFor(|facts| facts.limits.broken_for_s),
+    began: Began::By(|clues| clues.backlog_start()),
+    scope: Scope::Queue,
+    needs: Needs::WaitingJobs,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+    folds: Folds::Under(|cause| {
+        cause.explains_waiting() || [super::stopped::FINDING, super::oldest_ready::FINDING].contains(cause)
+    }),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Jobs,
+}
+
+fn judge(facts: Facts<'_>) -> Judged {
+    if let Some(unjudged) = facts.why_lateness_is_unknown() {
+        return unjudged;
+    }
+    let late = facts.lateness();
+    let is_worked_off = facts.worked_off_in_s().is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S);
+    if late.seconds <= late.limit_s * VERY_LATE || is_worked_off || facts.waits_behind_usual_runs() {
+        return Judged::good("no");
+    }
+    Judged::bad(age(late.seconds)).blaming(facts.latest_type()).because(format!(
+        "{}, limit {}",
+        facts.waiting(),
+        age(late.limit_s)
+    ))
+}

@@ -1,0 +1,60 @@
+//! Tells the rows that nobody waits for from the rest. They're no evidence for any other finding.
+
+use super::facts::Facts;
+use crate::diagnosis::constants::{FORGOTTEN_AFTER, WAITS_S};
+use crate::model::{Lease, OvertakenJob};
+
+impl<'a> Facts<'a> {
+    /// Seconds that a ready job other than a leftover is known to have waited. It proves no absence: see [`Facts::blind_spot`].
+    pub(in crate::diagnosis) fn oldest(&self) -> f64 {
+        let Some(line) = &self.sample.activity.line else {
+            return self.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
+        };
+        let next = line.overtaken.get(self.leftover_jobs().len());
+        next.map(|job| self.waited_s(job)).or(line.others_s).unwrap_or(0.0)
+    }
+
+    /// Whether all ready jobs are leftovers.
+    pub(in crate::diagnosis) fn has_only_leftovers(&self) -> bool {
+        !self.leftover_jobs().is_empty() && self.oldest() <= 0.0
+    }
+
+    /// The late jobs that later work has overtaken, longest wait first.
+    pub(in crate::diagnosis) fn leftover_jobs(&self) -> &'a [OvertakenJob] {
+        let Some(line) = &self.sample.activity.line else { return &[] };
+        // Jobs behind a lock or a key have a finding of their own, and a locked row may be running.
+        let held = self.sample.activity.held_back.current();
+        let has_reason = held.is_some_and(|held| held.blocked.iter().any(|group| group.are_ready))
+            || self.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some());
+        let is_leftover = |job: &&OvertakenJob| {
+            self.is_late(job) && (!has_reason || self.sample.taken_at - job.due > FORGOTTEN_AFTER)
+        };
+        &line.overtaken[..line.overtaken.iter().take_while(is_leftover).count()]
+    }
+
+    fn waited_s(&self, job: &OvertakenJob) -> f64 {
+        (self.sample.taken_at - job.due).as_seconds_f64()
+    }
+
+    /// Its type isn't read. It may be any that has a job of this age.
+    fn is_late(&self, job: &OvertakenJob) -> bool {
+        let waited_s = self.waited_s(job);
+        if !self.has_type_limits() {
+            return waited_s > self.wait_limit(None);
+        }
+        let Some(backlog) = self.backlog else { return false };
+        let then_s = (backlog.taken_at - job.due).as_seconds_f64();
+        let mut types = self.ready_types().filter(|of| of.edge >= Some(then_s - WAITS_S));
+        then_s > WAITS_S && types.all(|of| waited_s > self.wait_limit(Some(&of.job_type)))
+    }
+
+    /// Whether every time in the lease's row is older than a week.
+    pub(in crate::diagnosis) fn is_forgotten(&self, lease: &Lease) -> bool {
+        let newest = lease.since.max(lease.expires).max(lease.run.heartbeat_at);
+        newest.is_some_and(|at| self.sample.taken_at - at > FORGOTTEN_AFTER)
+    }
+
+    pub(in crate::diagnosis) fn forgotten_leases(&self) -> Vec<&'a Lease> {
+        self.leases().iter().filter(|lease| self.is_forgotten(lease)).collect()
+    }
+}

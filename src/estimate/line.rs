@@ -1,0 +1,181 @@
+//! Follows the first waiting jobs by id: whether they start, how long they have waited, and whether later jobs overtake them.
+
+use chrono::{DateTime, Utc};
+
+use super::observation::FirstJobs;
+use crate::diagnosis::constants::{FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, WAITS_S};
+use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample};
+use crate::queue::FirstJob;
+use crate::text::clean;
+
+/// Twice what one read can return, which leaves room for jobs that a new due time has moved back.
+const MOST_FOLLOWED: usize = (MOST_LEFTOVERS + 1) * 4;
+
+struct Waiting {
+    /// With the due time that it had when it was first seen.
+    job: FirstJob,
+    is_replaced: bool,
+    is_overtaken: bool,
+}
+
+/// What has become of the followed jobs since the last pass.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Departures {
+    /// One is done, or has begun one of its first attempts.
+    pub worked: bool,
+    pub restarted: bool,
+    pub vanished: bool,
+    /// Whether the very first job is among them.
+    pub first_left: bool,
+}
+
+#[derive(Default)]
+pub(super) struct LineWatch {
+    /// The longest wait comes first.
+    waiting: Vec<Waiting>,
+    skips_forgotten: bool,
+}
+
+impl LineWatch {
+    pub(super) fn ids(&self) -> Vec<String> {
+        self.waiting.iter().map(|it| it.job.id.clone()).collect()
+    }
+
+    /// `new_runs` began since the last pass.
+    pub(super) fn update(&mut self, read: &FirstJobs, new_runs: &[&Lease]) -> Departures {
+        let mut left = Departures::default();
+        // A job that starts without having been among the first was behind them all.
+        let is_outsider =
+            |run: &&Lease| run.attempts <= Some(1) && self.waiting.iter().all(|it| it.job.id != run.id);
+        let mut overtaken_before = new_runs.iter().any(is_outsider).then_some(DateTime::<Utc>::MAX_UTC);
+        for (place, mut known) in std::mem::take(&mut self.waiting).into_iter().enumerate() {
+            let again = read.jobs.iter().find(|job| job.id == known.job.id);
+            let found = read.found.as_ref().and_then(|found| found.get(&known.job.id));
+            let state = found.and_then(|found| found.state);
+            let attempts = found.map_or(again.and_then(|job| job.attempts), |found| found.attempts);
+            if matches!(state, Some(JobState::Running | JobState::Done)) || attempts > known.job.attempts {
+                let is_work = state == Some(JobState::Done) || attempts <= Some(FRESH_ATTEMPTS);
+                left.worked |= is_work;
+                left.restarted |= !is_work;
+                left.first_left |= place == 0;
+                overtaken_before = overtaken_before.max(Some(known.job.due));
+            } else if again.is_some() || state == Some(JobState::Ready) {
+                known.is_replaced |=
+                    again.is_none_or(|job| (job.due - known.job.due).num_milliseconds() > 10);
+                known.job.due = again.map_or(known.job.due, |job| job.due.min(known.job.due));
+                self.waiting.push(known);
+            } else if !matches!(state, Some(JobState::Blocked | JobState::Cancelled)) {
+                // Without a count of attempts, a quick run that failed or set the next turn looks like a person's change.
+                let may_have_run = found.is_none() || attempts.is_none();
+                left.vanished |= may_have_run && known.job.attempts <= Some(FRESH_ATTEMPTS);
+                left.restarted |= may_have_run && known.job.attempts > Some(FRESH_ATTEMPTS);
+                left.first_left |= may_have_run && place == 0;
+            }
+        }
+        for known in &mut self.waiting {
+            known.is_overtaken |= Some(known.job.due) < overtaken_before;
+        }
+        self.add(read);
+        left
+    }
+
+    fn add(&mut self, read: &FirstJobs) {
+        for job in &read.jobs {
+            if self.waiting.iter().all(|known| known.job.id != job.id) {
+                self.waiting.push(Waiting { job: job.clone(), is_replaced: false, is_overtaken: false });
+            }
+        }
+        self.waiting.sort_by_key(|known| known.job.due);
+        self.waiting.truncate(MOST_FOLLOWED);
+        self.skips_forgotten = read.skips_forgotten;
+    }
+
+    /// While work goes on, a job with a new due time may have run in between, as a recurring one does.
+    pub(super) fn accept_due_times(&mut self, read: &FirstJobs) {
+        self.waiting.retain(|known| !known.is_replaced);
+        self.add(read);
+    }
+
+    /// Whether ids are missing before the first waiting job, even if all `other_jobs` came before it.
+    pub(super) fn had_earlier_jobs(&self, other_jobs: i64) -> bool {
+        let lowest = self.numbers().min();
+        lowest.is_some_and(|id| id - 1 > other_jobs)
+    }
+
+    pub(super) fn is_first_overtaken(&self) -> bool {
+        self.waiting.first().is_some_and(|first| first.is_overtaken)
+    }
+
+    fn numbers(&self) -> impl Iterator<Item = i64> {
+        self.waiting.iter().filter_map(|known| known.job.id.parse::<i64>().ok()).filter(|id| *id >= 0)
+    }
+
+    /// Marks the jobs that the rows show to be overtaken. `last_id` is the newest id that was handed out.
+    pub(super) fn mark_overtaken(
+        &mut self,
+        sample: &Sample,
+        pace: &Pace,
+        last_id: Option<i64>,
+        shares_ids: bool,
+    ) {
+        let newest_run =
+            sample.leases.current().into_iter().flatten().filter_map(|lease| lease.id.parse::<i64>().ok());
+        let newest = self.numbers().chain(last_id).chain(newest_run).max();
+        let before_gap =
+            newest.zip(sample.counts.open()).map(|(id, open)| id.saturating_sub(open + MISSING_IDS));
+        let served_s = youngest_served_s(sample);
+        for known in &mut self.waiting {
+            let due = known.job.due;
+            let waited_s = (sample.taken_at - due).as_seconds_f64();
+            // A job that was scheduled has an old id, although nothing may have run since it became due.
+            let may_have_worked = pace.last_progress > Some(due) || pace.known_since.is_some();
+            let is_before_gap =
+                !shares_ids && known.job.id.parse::<i64>().is_ok_and(|id| Some(id) <= before_gap);
+            known.is_overtaken |=
+                is_before_gap && may_have_worked || served_s.is_some_and(|s| s + WAITS_S < waited_s);
+            known.is_overtaken &= !known.is_replaced;
+        }
+    }
+
+    /// `None` if the age of the oldest ready job says it all.
+    pub(super) fn describe(&self, now: DateTime<Utc>) -> Option<Line> {
+        let waited_s = |known: &Waiting| (now - known.job.due).as_seconds_f64().max(0.0);
+        let is_forgotten = |known: &Waiting| now - known.job.due > FORGOTTEN_AFTER;
+        let first = self.waiting.first()?;
+        let mut overtaken = self.waiting.iter().take_while(|known| known.is_overtaken).count();
+        let mut forgotten = 0;
+        if self.skips_forgotten {
+            forgotten = self.waiting[..overtaken].iter().filter(|known| is_forgotten(known)).count();
+        }
+        if overtaken - forgotten > MOST_LEFTOVERS {
+            overtaken = forgotten;
+        }
+        if overtaken == 0 && !first.is_replaced || waited_s(first) < WAITS_S {
+            return None;
+        }
+        let mut line = Line {
+            overtaken: Vec::new(),
+            has_more: forgotten > MOST_LEFTOVERS,
+            others_s: self.waiting.get(overtaken).map(waited_s),
+        };
+        for known in &self.waiting[..overtaken] {
+            line.overtaken.push(OvertakenJob { id: clean(&known.job.id), due: known.job.due });
+        }
+        Some(line)
+    }
+}
+
+/// By the record, a job has run that became due within this many seconds.
+fn youngest_served_s(sample: &Sample) -> Option<f64> {
+    let attempts = &sample.activity.attempts;
+    let mut youngest: Option<f64> = None;
+    for of in &attempts.current()?.types {
+        if let Some(ended_s) = of.outcomes.last_end_s()
+            && let Some(waited_s) = of.longest_wait_s
+        {
+            let due_s = ended_s + of.longest_run_s.unwrap_or(0.0) + waited_s;
+            youngest = Some(youngest.map_or(due_s, |known| known.min(due_s)));
+        }
+    }
+    Some(youngest? + (sample.taken_at - attempts.at()?).as_seconds_f64())
+}

@@ -1,0 +1,136 @@
+//! Decides whether work has moved between two samples. It takes proof: ids, counters and ages alone never count.
+
+use std::collections::{HashSet, VecDeque};
+
+use chrono::{DateTime, Utc};
+
+use super::line::Departures;
+use crate::diagnosis::constants::{FRESH_ATTEMPTS, SAME_RHYTHM, VANISH_WITHIN_S};
+use crate::model::{Lease, Sample};
+
+/// Tolerance for two measurements of one job's age, in seconds.
+const SAME_S: f64 = 0.2;
+/// The jobs of this many runs are remembered, to know one that's started again.
+const KNOWN_RUNS: usize = 200;
+
+/// The parts of a sample that the next one is compared with.
+pub(super) struct Moment {
+    pub at: DateTime<Utc>,
+    pub oldest_s: Option<f64>,
+    /// The age was measured up to this long after `at`.
+    delay_s: f64,
+    /// Jobs in all states but done, if they were all counted.
+    pub undone: Option<i64>,
+    /// Id and token of each lease, if they were all read. Leases enter and leave a partial list while their jobs run.
+    leases: Option<HashSet<(String, String)>>,
+}
+
+impl Moment {
+    pub(super) fn of(sample: &Sample) -> Self {
+        let failed = sample.counts.failed.exact_value().map_or(0, |jobs| *jobs as i64);
+        let mut leases = None;
+        if sample.has_all_leases() && !sample.leases.is_bound() && !sample.activity.are_leases_cut {
+            leases = sample.leases.current().map(|all| all.iter().map(key).collect());
+        }
+        Self {
+            at: sample.taken_at,
+            oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
+            delay_s: sample.cost.pass_ms / 1e3,
+            undone: sample.counts.open().map(|open| open + failed),
+            leases,
+        }
+    }
+
+    /// Those of these later leases that weren't there yet.
+    pub(super) fn new_among<'a>(&self, later: impl Iterator<Item = &'a Lease>) -> Vec<&'a Lease> {
+        let Some(known) = &self.leases else { return Vec::new() };
+        later.filter(|lease| !known.contains(&key(lease))).collect()
+    }
+
+    /// Where jobs can't be followed by id, a later due time at the front says that the first one has left.
+    pub(super) fn departures_by_age(&self, now: &Self, sample: &Sample) -> Departures {
+        let least_growth = (now.at - self.at).as_seconds_f64() - self.delay_s - SAME_S;
+        let is_age_bound = sample.vitals.oldest_ready.is_bound() && sample.survey.is_some();
+        let has_left = !is_age_bound
+            && self.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + least_growth));
+        Departures { vanished: has_left, first_left: has_left, ..Departures::default() }
+    }
+}
+
+fn key(lease: &Lease) -> (String, String) {
+    (lease.id.clone(), lease.token.clone())
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Progress {
+    None,
+    /// Jobs are gone, which a purge would explain, too.
+    Unproven,
+    /// Jobs were started that had been started before.
+    Restart,
+    Work,
+}
+
+#[derive(Default)]
+pub(super) struct ProgressWatch {
+    /// The last two samples in which jobs had vanished, the older one first.
+    vanished: [Option<DateTime<Utc>>; 2],
+    /// Ids of the jobs that were last seen running.
+    started: VecDeque<String>,
+}
+
+impl ProgressWatch {
+    pub(super) fn between(
+        &mut self,
+        before: &Moment,
+        now: &Moment,
+        sample: &Sample,
+        left: Departures,
+        new_runs: &[&Lease],
+    ) -> Progress {
+        let are_fewer = now.undone.is_some() && now.undone < before.undone;
+        let has_run_ended =
+            before.leases.as_ref().zip(now.leases.as_ref()).is_some_and(|(was, is)| !was.is_subset(is));
+        let is_surveyed = sample.survey.as_ref().is_some_and(|survey| survey.last_finish == Some(now.at));
+        let are_ends_recorded = sample.table_rates().is_some_and(|rates| rates.is_whole);
+        let have_vanished = (left.vanished || are_fewer || is_surveyed) && !are_ends_recorded;
+        let keep_vanishing = have_vanished && self.goes_on(now.at);
+        let is_fresh = new_runs.iter().any(|lease| self.is_fresh(lease));
+        // A table that counts no attempts shows a restart only by the id.
+        let is_followed = left.worked && (is_fresh || new_runs.is_empty());
+        let is_done_seen = is_surveyed
+            && sample.activity.attempts.value().is_some_and(|all| all.all.last_success_s.is_some());
+        if is_fresh || is_followed || is_done_seen || keep_vanishing || has_run_ended && are_fewer {
+            Progress::Work
+        } else if left.restarted || !new_runs.is_empty() {
+            Progress::Restart
+        } else if have_vanished {
+            Progress::Unproven
+        } else {
+            Progress::None
+        }
+    }
+
+    /// Whether this is one of the first runs of its job, and seen for the first time.
+    pub(super) fn is_fresh(&self, lease: &Lease) -> bool {
+        lease.attempts <= Some(FRESH_ATTEMPTS) && !self.started.contains(&lease.id)
+    }
+
+    pub(super) fn remember(&mut self, leases: &[Lease]) {
+        for lease in leases.iter().take(KNOWN_RUNS) {
+            if !self.started.contains(&lease.id) {
+                self.started.push_front(lease.id.clone());
+            }
+        }
+        self.started.truncate(KNOWN_RUNS);
+    }
+
+    fn goes_on(&mut self, now: DateTime<Utc>) -> bool {
+        let earlier = self.vanished;
+        self.vanished = [earlier[1], Some(now)];
+        let [Some(first), Some(second)] = earlier else { return false };
+        let gap_before_s = (second - first).as_seconds_f64();
+        let gap_s = (now - second).as_seconds_f64();
+        gap_s.max(gap_before_s) <= VANISH_WITHIN_S.max(gap_s.min(gap_before_s) * SAME_RHYTHM)
+    }
+}

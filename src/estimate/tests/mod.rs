@@ -1,0 +1,119 @@
+//! Seeded properties of the estimator and the judge together, on a model of a queue.
+
+mod model;
+
+use crate::diagnosis::Level;
+use crate::diagnosis::headline::Diagnosis;
+use model::{Model, Setting, Workers, at};
+
+/// Each setting is also its own seed.
+fn for_all(test: impl Fn(&mut Model, Setting)) {
+    for seed in 0..16 {
+        let setting = Setting {
+            keeps_done: seed & 1 > 0,
+            reads_sequence: seed & 2 > 0,
+            upserts: seed & 4 > 0,
+            run_s: i64::from(seed & 8 > 0),
+        };
+        println!("{setting:?}");
+        test(&mut Model::new(setting, seed), setting);
+    }
+}
+
+/// Every verdict in this time must have one of these levels. Returns the last.
+#[track_caller]
+fn run(model: &mut Model, seconds: i64, levels: &[Level]) -> Diagnosis {
+    let end = model.now + seconds;
+    loop {
+        let before = model.now;
+        let verdict = model.step();
+        let proven = model.sample.activity.pace.as_ref().unwrap().last_progress;
+        assert!(
+            proven <= Some(at(before)) || model.last_move > Some(before),
+            "invented progress at {}",
+            model.now
+        );
+        assert!(levels.contains(&verdict.level), "at {}: {verdict:?}", model.now);
+        if model.now >= end {
+            return verdict;
+        }
+    }
+}
+
+const ANY: &[Level] = &[Level::Ok, Level::Warn, Level::Critical];
+
+#[test]
+fn deploys_are_pending_and_raise_nothing() {
+    for_all(|model, _| {
+        for _ in 0..5 {
+            model.workers = Workers::Work;
+            run(model, 200, &[Level::Ok]);
+            model.workers = Workers::Gone;
+            model.add(0);
+            let verdict = run(model, 35, &[Level::Ok]);
+            assert!(verdict.is_pending || model.now > 300, "{verdict:?}");
+        }
+    });
+}
+
+#[test]
+fn an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start() {
+    for_all(|model, _| {
+        run(model, 120, &[Level::Ok]);
+        model.workers = Workers::Gone;
+        model.add(0);
+        let began = model.now;
+        run(model, 75, &[Level::Ok, Level::Warn]);
+        let verdict = run(model, 180, &[Level::Warn]);
+        assert_eq!(verdict.name, "nothing-starts");
+        assert!((verdict.since.unwrap().at - at(began)).num_seconds().abs() <= 15, "{verdict:?}");
+        assert!(model.sample.flow.done.current() <= Some(&0.0));
+        run(model, 80, ANY);
+        run(model, 120, &[Level::Critical]);
+        model.purge(3);
+        assert_eq!(run(model, 600, &[Level::Critical]).name, "nothing-starts");
+        model.workers = Workers::Work;
+        run(model, 120, ANY);
+        run(model, 900, &[Level::Ok, Level::Warn]);
+        run(model, 60, &[Level::Ok]);
+        let usual = model.sample.activity.pace.as_ref().unwrap().longest_pause_s;
+        assert!(usual <= Some(60.0), "the outage has become usual: {usual:?}");
+    });
+}
+
+#[test]
+fn starting_the_same_job_again_and_again_is_no_work() {
+    for workers in [Workers::Crash, Workers::CrashWithNewIds] {
+        for_all(|model, _| {
+            run(model, 120, &[Level::Ok]);
+            model.workers = workers;
+            run(model, 360, ANY);
+            run(model, 120, &[Level::Critical]);
+        });
+    }
+}
+
+#[test]
+fn a_forgotten_job_only_warns_and_hides_no_outage() {
+    for_all(|model, _| {
+        model.add_forgotten(86_400);
+        run(model, 400, ANY);
+        assert_eq!(run(model, 900, &[Level::Warn]).name, "leftovers");
+        model.workers = Workers::Gone;
+        run(model, 240, &[Level::Warn]);
+        run(model, 120, ANY);
+        run(model, 60, &[Level::Critical]);
+    });
+}
+
+#[test]
+fn an_old_backlog_pages_only_if_it_lasts_for_over_an_hour() {
+    // A job a second gets done, and one in three seconds arrives.
+    for (jobs, level) in [(600, Level::Warn), (6_000, Level::Critical)] {
+        let mut model =
+            Model::new(Setting { keeps_done: false, reads_sequence: true, upserts: false, run_s: 1 }, 1);
+        (0..jobs).for_each(|_| model.add(700));
+        run(&mut model, 40, ANY);
+        assert_eq!(run(&mut model, 300, &[level]).name, "oldest-ready");
+    }
+}

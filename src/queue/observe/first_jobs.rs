@@ -1,0 +1,74 @@
+//! Reads the jobs that are first in line, and looks up later what has become of them.
+
+use std::collections::HashMap;
+
+use chrono::{DateTime, Utc};
+use tokio_postgres::types::Type;
+
+use crate::model::JobState;
+use crate::postgres::{Error, Session, column};
+use crate::queue::Queue;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct FirstJob {
+    pub id: String,
+    pub due: DateTime<Utc>,
+    pub attempts: Option<i64>,
+}
+
+/// A job that's still in the table.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct FoundJob {
+    /// `None` if the profile has no name for it.
+    pub state: Option<JobState>,
+    pub attempts: Option<i64>,
+}
+
+impl Queue {
+    /// The first ready jobs that became due at `from` or later. `None` if they can't be followed.
+    pub(crate) async fn first_in_line(
+        &self,
+        session: &Session,
+        from: DateTime<Utc>,
+        limit: i64,
+    ) -> Result<Option<Vec<FirstJob>>, Error> {
+        let sql = &self.inner.sql.activity.first_jobs;
+        if sql.is_empty() {
+            return Ok(None);
+        }
+        let from = from.timestamp() as f64;
+        let mut jobs = Vec::new();
+        for row in session.query(sql, &[(&limit, Type::INT8), (&from, Type::FLOAT8)]).await? {
+            let due_ms = column::<f64>(&row, "due")? * 1e3;
+            let Some(id) = column(&row, "id")? else { return Ok(None) };
+            let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };
+            jobs.push(FirstJob { id, due, attempts: column(&row, "attempts")? });
+        }
+        Ok(Some(jobs))
+    }
+
+    /// Whether [`Queue::first_in_line`] passes over earlier jobs without reading them.
+    pub(crate) fn is_ordered_by_due(&self) -> bool {
+        self.inner.library.sources(JobState::Ready).iter().all(|source| source.order.is_none())
+    }
+
+    /// Those of these jobs that still exist, by id. Ask [`Queue::can_find_jobs`] first.
+    pub(crate) async fn find_jobs(
+        &self,
+        session: &Session,
+        ids: &[String],
+    ) -> Result<HashMap<String, FoundJob>, Error> {
+        let mut found = HashMap::new();
+        if ids.is_empty() {
+            return Ok(found);
+        }
+        for row in
+            session.query(&self.inner.sql.activity.followed_jobs, &[(&ids, Type::TEXT_ARRAY)]).await?
+        {
+            let word: Option<&str> = column(&row, "state")?;
+            let state = JobState::ALL.into_iter().find(|state| Some(state.word()) == word);
+            found.insert(column(&row, "id")?, FoundJob { state, attempts: column(&row, "attempts")? });
+        }
+        Ok(found)
+    }
+}

@@ -1,0 +1,80 @@
+//! Statements that follow the first waiting jobs by their ids.
+
+use crate::model::JobState;
+use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::sql::LibraryBuilder;
+
+/// A job that is in none of these is gone.
+const FOLLOWED: [JobState; 7] = [
+    JobState::Running,
+    JobState::Ready,
+    JobState::Scheduled,
+    JobState::Blocked,
+    JobState::Done,
+    JobState::Failed,
+    JobState::Cancelled,
+];
+/// A job with a longer id isn't followed.
+const LONGEST_ID: u32 = 400;
+
+impl LibraryBuilder<'_> {
+    /// Reads the index that gives the oldest job. $1 limit, $2 the earliest due time, in seconds since 1970.
+    pub(super) fn first_in_line(&self, missing: &MissingFigures) -> String {
+        if missing.has(Part::Oldest) || self.l.sources(JobState::Ready).is_empty() {
+            return String::new();
+        }
+        let now = self.l.now();
+        let sources = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
+            let due = self.due(source);
+            format!(
+                "(select {id}, {due}, {attempts} from {rows}\n   \
+                 and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - $2::float8) order by {order} limit $1)",
+                id = self.id(),
+                attempts = Self::whole(self.l.job.attempts.as_ref()),
+                rows = self.rows(source),
+                order = source.order.as_ref().unwrap_or(&due),
+            )
+        });
+        format!(
+            "select case when length(f.id) <= {LONGEST_ID} then f.id end as id, f.attempts,\n       \
+             date_part('epoch', now()) - date_part('epoch', {now} - f.due) as due\n\
+             from (\n  {sources}\n) f(id, due, attempts)\norder by f.due\nlimit $1"
+        )
+    }
+
+    /// The state of each job whose id is in the array $1. A job that's gone has no row.
+    pub(super) fn followed_jobs(&self) -> String {
+        const ID: &str = "pgwake_followed.id";
+        let attempts = Self::whole(self.l.job.attempts.as_ref());
+        let mut cases = String::new();
+        let mut lookups = Vec::new();
+        for state in FOLLOWED {
+            let word = state.word();
+            for source in self.l.sources(state) {
+                if source.from.is_none() {
+                    cases += &format!("\n     when {} then '{word}'", self.is(source));
+                } else if !matches!(state, JobState::Done | JobState::Failed | JobState::Cancelled) {
+                    // An archive may have other ids, or no index on them.
+                    let rows = self.rows(source);
+                    let by_id = self.by_id_in(source, ID);
+                    lookups.push(format!(
+                        "(select '{word}'::text, {attempts} from {rows} and {by_id} limit 1)"
+                    ));
+                }
+            }
+        }
+        if !cases.is_empty() {
+            // With the states in the condition, the planner might prefer their index to the key.
+            let table = self.p.relation();
+            let by_id = self.by_id(ID);
+            lookups.push(format!(
+                "(select case{cases} end, {attempts}\n   from {table} t where {by_id} limit 1)"
+            ));
+        }
+        format!(
+            "select {ID}, f.state, f.attempts\nfrom unnest($1::text[]) pgwake_followed(id), lateral (\n  \
+             select * from ({}) f(state, attempts) limit 1\n) f",
+            lookups.join("\n  union all\n  ")
+        )
+    }
+}

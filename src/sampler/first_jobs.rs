@@ -1,0 +1,74 @@
+//! Reads the first waiting jobs in each pass, and what has become of those of the pass before.
+
+use std::collections::HashMap;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use tokio::join;
+
+use crate::diagnosis::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
+use crate::estimate::FirstJobs;
+use crate::model::Sample;
+use crate::postgres::Session;
+use crate::queue::{FirstJob, Queue};
+
+/// One more than may be leftovers, so that the first job behind them is known.
+const LIMIT: i64 = MOST_LEFTOVERS as i64 + 1;
+/// A table that has grown may need an index.
+const PLAN_EVERY: TimeDelta = TimeDelta::minutes(1);
+
+#[derive(Default)]
+pub(super) struct FirstJobsReader {
+    /// Whether the ids have an index. `None` until that's needed.
+    can_find: Option<bool>,
+    planned_at: DateTime<Utc>,
+}
+
+impl FirstJobsReader {
+    /// `None` if the jobs can't be followed in this pass. The figures of the first round report why a table can't be read.
+    pub(super) async fn read(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        sample: &Sample,
+        ids: &[String],
+    ) -> Option<FirstJobs> {
+        // Any number of paused jobs may come first.
+        if sample.pauses.value().is_some_and(|all| !all.is_empty()) {
+            return None;
+        }
+        if !ids.is_empty() && (sample.taken_at - self.planned_at).abs() > PLAN_EVERY {
+            self.can_find = Some(Box::pin(queue.can_find_jobs(session)).await.ok()?);
+            self.planned_at = sample.taken_at;
+        }
+        let find = async {
+            match self.can_find {
+                Some(true) => queue.find_jobs(session, ids).await.ok(),
+                Some(false) => None,
+                None => Some(HashMap::new()),
+            }
+        };
+        let (first, found) = join!(read_first(session, queue, sample), find);
+        let First { jobs, skips_forgotten } = first?;
+        Some(FirstJobs { jobs, skips_forgotten, found })
+    }
+}
+
+#[derive(Default)]
+struct First {
+    jobs: Vec<FirstJob>,
+    skips_forgotten: bool,
+}
+
+async fn read_first(session: &Session, queue: &Queue, sample: &Sample) -> Option<First> {
+    let Some(oldest_s) = *sample.vitals.oldest_ready.exact_value()? else { return Some(First::default()) };
+    let from = sample.taken_at.checked_sub_signed(TimeDelta::try_seconds((oldest_s + 2.0) as i64)?)?;
+    let mut jobs = queue.first_in_line(session, from, LIMIT).await.ok()??;
+    let week_ago = sample.taken_at - FORGOTTEN_AFTER;
+    let can_skip = queue.is_ordered_by_due() || sample.counts.ready.exact_value().is_some();
+    let skips_forgotten = can_skip && jobs.len() > MOST_LEFTOVERS && jobs[0].due < week_ago;
+    if skips_forgotten {
+        jobs.retain(|job| job.due < week_ago);
+        jobs.extend(queue.first_in_line(session, week_ago, LIMIT).await.ok()??);
+    }
+    Some(First { jobs, skips_forgotten })
+}
