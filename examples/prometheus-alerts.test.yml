@@ -53,6 +53,31 @@ tests:
               summary: pgwake doesn't read oban
               description: Run `pgwake check`. Grant what it asks for, or choose the queues with --queue.
               runbook: docs/many-queues.md
+  - name: one outage pages once
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="mail", alert="no-worker", level="critical"}
+        values: "1x5"
+      - series: pgwake_alert_firing{queue="mail", alert="stopped", level="critical"}
+        values: "1x5"
+      - series: pgwake_alert_firing{queue="mail", alert="very-late", level="critical"}
+        values: "1x5"
+      - series: pgwake_alert_firing{queue="jobs", alert="stopped", level="critical"}
+        values: "1x5"
+      - series: pgwake_alert_firing{queue="jobs", alert="very-late", level="critical"}
+        values: "1x5"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: PgwakeCritical
+        exp_alerts:
+          - exp_labels: { severity: critical, level: critical, queue: mail, alert: no-worker }
+            exp_annotations:
+              summary: "mail: no-worker"
+              runbook: pgwake runbook no-worker
+          - exp_labels: { severity: critical, level: critical, queue: jobs, alert: stopped }
+            exp_annotations:
+              summary: "jobs: stopped"
+              runbook: pgwake runbook stopped
   - name: an exporter that is gone
     interval: 1m
     input_series:

@@ -19,7 +19,11 @@ groups:
       # While the database is away, firing alerts disappear from the metrics. Keep them for five minutes, until
       # PgwakeDown fires. An alert that pgwake reports as over ends at once.
       - alert: PgwakeCritical
-        expr: last_over_time(pgwake_alert_firing{level="critical"}[5m]) == 1
+        # A queue's harm pages only if its cause doesn't.
+        expr: >-
+          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late"}[5m]) == 1
+          or ignoring (alert) last_over_time(pgwake_alert_firing{alert="stopped"}[5m]) == 1
+          or ignoring (alert) last_over_time(pgwake_alert_firing{alert="very-late"}[5m]) == 1
         labels:
           severity: critical
         annotations:

@@ -78,6 +78,10 @@ class Run:
         truth = self.scenario.truth
         if truth is None or self.fault_at is None or said.at < self.fault_at:
             return self.grade_while_healthy(said)
+        if said.pending and not said.is_alarm:
+            names_cause = any(is_among(name, truth.causes) for name in said.pending)
+            names_culprit = view is View.METRICS or self.culprit in said.text
+            return Grade.RIGHT if view is View.CHECK or (names_cause and names_culprit) else Grade.VAGUE
         if said.level == "ok" and said.at > self.told_at + GOAL:
             return Grade.TOO_EARLY if said.saw_no_start else Grade.FALSE_GREEN
         if not said.is_alarm:
@@ -133,7 +137,7 @@ class Run:
             return Grade.NO_TRACE
         if self.named_at(view) is not None:
             return Grade.RIGHT
-        if any(said.is_alarm for said in self.during_fault(view)):
+        if any(said.is_alarm or said.pending for said in self.during_fault(view)):
             return Grade.VAGUE
         return Grade.TOO_EARLY if Grade.TOO_EARLY in grades else Grade.SILENT
 

@@ -12,6 +12,8 @@ from server import Server
 
 #: A role that may read the tables, but can't see other roles' sessions.
 READER = "reader"
+#: The read-only role of the guide.
+WATCHER = "watch"
 MAX_CONNECTIONS = 80
 RESERVED_CONNECTIONS = 30
 SETTINGS = {
@@ -63,6 +65,9 @@ class Template(LibraryServer):
                 f"grant create on schema public to {APPLICATION}",
                 f"alter default privileges for role {APPLICATION} grant usage on schemas to {READER}",
                 f"alter default privileges for role {APPLICATION} grant select on tables to {READER}",
+                # Graphile Worker has row security on its tables.
+                f"create role {WATCHER} login bypassrls in role {READER}, pg_monitor",
+                f"alter default privileges for role {APPLICATION} grant select on sequences to {WATCHER}",
             )
             processes.run("install", self.library.install_command())
         finally:

@@ -1,7 +1,7 @@
 """What pgwake said at one moment, in one form for the watchers, `check` and `metrics`."""
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any
@@ -43,6 +43,8 @@ class Statement:
     #: How many workers existed at that moment. The harness counts them, not pgwake.
     workers: int
     figures: dict[str, Figure] = field(default_factory=dict)
+    #: Findings that are too young for an alarm. `check` doesn't name them, and has an empty name.
+    pending: tuple[str, ...] = ()
 
     @property
     def is_alarm(self) -> bool:
@@ -64,7 +66,10 @@ def from_status(queue: dict[str, Any], at: float, workers: int) -> Statement:
             figures[name] = Figure(figure["value"], figure["quality"], read_at)
     verdict = queue["diagnosis"]
     text = f"{queue['queue']}: {verdict['headline']} · {verdict['detail']}"
-    return Statement(at, verdict["level"], (verdict["name"],), text, workers, figures)
+    pending = tuple(row["name"] for row in queue.get("pending", ()))
+    # "waiting" is pending, but names no finding.
+    level = "unknown" if verdict.get("pending") and not pending else verdict["level"]
+    return Statement(at, level, (verdict["name"],), text, workers, figures, pending[:1])
 
 
 def worst(statements: list[Statement]) -> Statement:
@@ -72,8 +77,8 @@ def worst(statements: list[Statement]) -> Statement:
     if len(statements) == 1:
         return statements[0]
     order = ("ok", "unknown", "warning", "critical")
-    said = max(statements, key=lambda said: order.index(said.level))
-    return Statement(said.at, said.level, said.names, said.text, said.workers, add_figures(statements))
+    said = max(statements, key=lambda said: (order.index(said.level), said.pending))
+    return replace(said, figures=add_figures(statements))
 
 
 def add_figures(statements: list[Statement]) -> dict[str, Figure]:
@@ -89,7 +94,9 @@ def add_figures(statements: list[Statement]) -> dict[str, Figure]:
 
 
 def from_check(exit_code: int, output: str, at: float, workers: int) -> Statement:
-    return Statement(at, CHECK_LEVELS.get(exit_code, "unknown"), (), output.split(" | ")[0].strip(), workers)
+    text = output.split(" | ")[0].strip()
+    pending = ("",) if "(pending)" in text else ()
+    return Statement(at, CHECK_LEVELS.get(exit_code, "unknown"), (), text, workers, pending=pending)
 
 
 def from_metrics(page: str, at: float, workers: int) -> Statement:
@@ -113,4 +120,4 @@ def from_metrics(page: str, at: float, workers: int) -> Statement:
     else:
         level = "pending" if pending else "ok"
     text = f"firing: {', '.join(firing) or 'none'}; pending: {', '.join(pending) or 'none'}"
-    return Statement(at, level, tuple(firing), text, workers)
+    return Statement(at, level, tuple(firing), text, workers, pending=tuple(pending))

@@ -2,8 +2,7 @@
 
 from dataclasses import dataclass
 
-from server import SUPERUSER
-from servers import READER
+from servers import READER, WATCHER
 from symptoms import JOBS_WAIT
 
 
@@ -12,7 +11,7 @@ class Variant:
     name: str = ""
     story: str = ""
     #: pgwake's role.
-    role: str = SUPERUSER
+    role: str = WATCHER
     #: Jobs that wait before the first worker starts.
     backlog: int = 0
     #: Deleted jobs that an old snapshot keeps in the table.

@@ -75,9 +75,10 @@ impl Settings {
             }
             for setting in SETTINGS.iter().filter(|s| s.section == *section) {
                 // Naming it has an effect, even with its default value.
-let is_left_out = setting.key == "broken_for" && !self.thresholds.has_own_broken_for();
-let mark = if is_left_out { "# " } else { "" };
-let _ = write!(out, "# {}\n{mark}{} = {}\n", setting.help, setting.key, (setting.get)(self));
+                let is_left_out = setting.key == "broken_for" && !self.thresholds.has_own_broken_for();
+                let mark = if is_left_out { "# " } else { "" };
+                let _ =
+                    write!(out, "# {}\n{mark}{} = {}\n", setting.help, setting.key, (setting.get)(self));
             }
         }
         out += "\n# Keys of each action, such as r, R, Ctrl-L, space, Enter, PgUp or F5. What you write replaces all keys of that action.\n\

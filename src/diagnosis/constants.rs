@@ -23,9 +23,96 @@ pub(crate) const WAITS_S: f64 = 3.0;
 pub(crate) const JUST_NOW_S: f64 = 10.0;
 /// This many missing ids are more than a few rollbacks or a restart of the server use up.
 pub(crate) const MISSING_IDS: i64 = 50;
+/// This gap is enough to call a job overtaken. A mistake hides little, because the jobs after the gap still count.
+pub(crate) const GAP_IN_IDS: i64 = 5;
 /// A later attempt than this may be part of a crash loop. The second is normal after a deploy.
 pub(crate) const FRESH_ATTEMPTS: i64 = 2;
 /// Waiting jobs that vanish in three samples with at most this time between them weren't purged at one go.
 pub(crate) const VANISH_WITHIN_S: f64 = 60.0;
 /// Longer gaps count, too, if they differ by at most this factor: a timer may start the workers.
 pub(crate) const SAME_RHYTHM: f64 = 2.0;
+
+// Waiting jobs
+
+/// Shares of the limit for the oldest ready job. With the default of 60 s they are 10, 15 and 36 s.
+/// No wait shorter than this is a problem, however quick the queue usually is.
+pub(crate) const SHORTEST_WAIT: f64 = 1.0 / 6.0;
+/// The same for the time that a job runs.
+pub(crate) const SHORTEST_RUN: f64 = 0.25;
+/// Without a past to compare with, workers may poll this rarely.
+pub(crate) const UNKNOWN_WAIT: f64 = 0.6;
+/// Seconds that a poll may come late.
+pub(crate) const POLL_SLACK_S: f64 = 5.0;
+/// Seconds that a library may take to pass a key on.
+pub(crate) const HANDOVER_S: f64 = 5.0;
+/// A job type counts as skipped if it has waited this many times as long as any type that gets done.
+pub(crate) const SKIPPED_TYPE: f64 = 10.0;
+/// Tolerance for comparing two measurements of the same job's age, in seconds.
+pub(crate) const SAME_AGE_S: f64 = 1.0;
+/// A statement within this last share of a standstill wasn't just the end of the last job.
+pub(crate) const AFTER_THE_STOP: f64 = 0.6;
+/// Among this few due jobs, the share of the locked ones changes with each job that arrives.
+pub(crate) const FEW_LOCKED_ROWS: u64 = 10;
+
+// Backlogs
+
+/// The backlog must grow by this share of the jobs that end, and by [`GROWTH_JOBS`] within the span of a rate.
+pub(crate) const GROWTH_SHARE: f64 = 0.1;
+pub(crate) const GROWTH_JOBS: f64 = 5.0;
+/// Fewer ready jobs are no backlog, whatever the rates say.
+pub(crate) const SMALLEST_BACKLOG: u64 = 10;
+/// If no job has started or ended for this many seconds, the problem is another one.
+pub(crate) const MOVES_WITHIN_S: f64 = 6.0;
+/// Arrival and completion rates that differ by less than this share count as equal.
+pub(crate) const RATE_NOISE: f64 = 0.05;
+
+// Workers and wake-ups
+
+/// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
+pub(crate) const RECENT_REPORT_S: f64 = 20.0;
+/// Seconds that a worker may take to start a job without anything being wrong.
+pub(crate) const PICK_UP_S: f64 = 2.0;
+/// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.
+pub(crate) const REPORT_S: f64 = 10.0;
+/// Shorter limit on a job's wait, in seconds, for when pgwake's own listener receives no wake-ups either.
+pub(crate) const NOT_ANNOUNCED: f64 = 0.5;
+/// In a library's queue, the wait must be this long, too, because many of their workers also poll every few seconds.
+pub(crate) const NOT_POLLED_S: f64 = 6.0;
+
+// Runs
+
+/// The usual run time of a type is known after this many runs on record, or [`SEEN_RUNS`] that pgwake saw itself.
+pub(crate) const RECORDED_RUNS: u64 = 5;
+pub(crate) const SEEN_RUNS: u64 = 3;
+/// A job is far too long if it has run this many times as long as any before it.
+pub(crate) const FAR_LONGER: f64 = 5.0;
+/// A job whose type has no past is long after this many seconds, if other jobs end and its worker may be dead.
+pub(crate) const BESIDE_OTHERS_S: f64 = 900.0;
+/// Any other job whose type has no past is long after this many seconds.
+pub(crate) const WITHOUT_PAST_S: f64 = 3600.0;
+
+// Failures
+
+/// Fewer failed jobs than this may be a coincidence.
+pub(crate) const FAILED_JOBS: u64 = 5;
+/// Seconds without a success before failures count. One bad batch fails at once, and the next one succeeds.
+pub(crate) const FAILS_FOR_S: f64 = 5.0;
+/// This many failures count however quickly they came.
+pub(crate) const MANY_FAILURES: u64 = 200;
+/// Failures in the last minute from which their share counts.
+pub(crate) const SHARE_FROM: u64 = 10;
+/// Seconds after the last failure at which that share is history.
+pub(crate) const OVER_AFTER_S: f64 = 15.0;
+/// Seconds of watching that show whether anything moves at all.
+pub(crate) const MOVES_SHOW_S: f64 = 1.0;
+/// Where a job that failed keeps its lease, this many running jobs need evidence that others succeed.
+pub(crate) const MANY_HELD: u64 = 10;
+
+// Alerts
+
+/// Seconds that a yes-or-no condition must stay clear before its alert ends.
+pub(crate) const FACT_IS_OVER_S: f64 = 3.0;
+/// Seconds that a `ConfirmedFact` has already held by the time of its first verdict.
+pub(crate) const CONFIRMED_FOR_S: f64 = 2.0;
+/// A firing alert can only end when its value is below this share of the limit.
+pub(crate) const MARGIN: f64 = 0.9;

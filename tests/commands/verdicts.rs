@@ -283,7 +283,7 @@ async fn overdue_unclaimable_and_returning_jobs_are_named() {
 async fn a_type_has_its_own_limit_for_waiting() {
     let late = "insert into rows (queue, due) values ('report', '5 min');";
     let scene = Scene::new(&[ALIVE, STEADY, late]).await;
-    scene.expect("type-waits", "other types get done");
+    scene.expect("leftovers", "has overtaken 1 ready job");
     scene.configure("[limits.tasks.report]\noldest_ready = '1h'");
     scene.expect("healthy", "1 ready");
     scene.configure("[limits.tasks.report]\noldest = '1h'");

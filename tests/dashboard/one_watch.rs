@@ -75,7 +75,7 @@ async fn all_outputs_make_the_same_findings() {
     let client = db.connect().await;
     assert_all_find(&db, &[]).await;
     queue::run(&client, STUCK).await;
-    assert_all_find(&db, &["no-worker", "oldest-ready"]).await;
+    assert_all_find(&db, &["no-worker", "oldest-ready", "stopped"]).await;
     queue::run(&client, "delete from pgwake.jobs").await;
     queue::run(&client, &format!("alter database {} set default_transaction_read_only = on", db.name))
         .await;

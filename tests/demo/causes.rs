@@ -512,8 +512,7 @@ async fn nobody_claims_one_type_of_job() {
     sql(&client, "delete from pgwake.jobs where status = 'running'").await;
     tokio::spawn(worker::run(setup, OnlyTypes(types), None, Arc::new(|_| {}), ear));
     queue.wait_for("healthy").await;
-    let forgotten =
-        "insert into pgwake.jobs (job_type, run_at) values ('pdf', now() - interval '22 hours')";
+    let forgotten = "insert into pgwake.jobs (job_type, run_at) select 'pdf', now() - interval '22 hours' from generate_series(1, 20)";
     sql(&client, forgotten).await;
     queue.names("type-waits", CRITICAL).await;
 }

@@ -38,7 +38,7 @@ fn only_its_own_file_spells_the_name_of_a_finding() {
         for finding in FINDINGS {
             let is_own = path.ends_with(format!("findings/{}.rs", finding.name.replace('-', "_")));
             // Workers and retries can be stopped, too.
-let is_plain_word = finding.name == "stopped" && !code.contains("Finding");
+            let is_plain_word = finding.name == "stopped" && !code.contains("Finding");
             if !is_own && !is_plain_word && code.contains(&format!("\"{}\"", finding.name)) {
                 wrong.push(format!("{}: {}", path.display(), finding.name));
             }

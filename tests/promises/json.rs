@@ -60,6 +60,8 @@ async fn keys_of_commands_that_read_a_database_stay() {
             break;
         }
     }
+    // Pending rows come and go. Their keys are those of `problems`.
+    lines.retain(|line| !line.contains(".pending[]"));
     list.check(&lines);
 }
 

@@ -387,7 +387,7 @@ fn the_grafana_dashboard_is_valid_and_every_alert_rule_has_a_runbook() {
     // The rules forward every alert, and every alert has a runbook of the same name.
     for alert in FINDINGS {
         let level = alert.level.word();
-        assert!(rules.contains(&format!(r#"pgwake_alert_firing{{level="{level}"}}"#)), "{}", alert.name);
+        assert!(rules.contains(&format!(r#"pgwake_alert_firing{{level="{level}""#)), "{}", alert.name);
         assert!(rules.contains("runbook: pgwake runbook {{ $labels.alert }}"));
         assert_eq!(program::run(&["runbook", alert.name], &[], "").code, 0, "{}", alert.name);
     }

@@ -330,7 +330,12 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         app
     };
     let same = |_: &mut Sample| ();
-    expect(&with(&[], [1.0, 79_200.0], same), "type-waits", Level::Critical, "3 report wait for up to 22h00m");
+    expect(
+        &with(&[], [1.0, 79_200.0], same),
+        "type-waits",
+        Level::Critical,
+        "3 report wait for up to 22h00m",
+    );
     expect(&with(&["mail"], [70.0, 75.0], same), "type-waits", Level::Warn, "no worker claims this type");
     assert_ne!(diagnose(&with(&[], [70.0, 75.0], same)).name, "type-waits", "all types are late");
     // The types were counted before the sample was taken.

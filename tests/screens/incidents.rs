@@ -22,7 +22,8 @@ fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
         }
     }
     assert!(headlines.len() > 15, "{name} has only {} samples", headlines.len());
-    let later = headlines.iter().skip_while(|headline| headline.level < Level::Warn && headline.since.is_none());
+    let later =
+        headlines.iter().skip_while(|headline| headline.level < Level::Warn && headline.since.is_none());
     let mut names: Vec<_> = later.map(|headline| headline.name).collect();
     names.dedup();
     names

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use super::alerts::QueueAlerts;
-use super::health::{Answer, WAITS};
+use super::health::Answer;
 use super::onset::{self, Watched};
 use super::ranking::problems_among;
+use crate::diagnosis::constants::WAITS_S;
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
@@ -214,7 +215,7 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
     let health = facts.health();
     // Without a backlog, the line fits into 80 columns.
-    let has_backlog = *waiting >= BACKLOG || facts.oldest() >= WAITS;
+    let has_backlog = *waiting >= BACKLOG || facts.oldest() >= WAITS_S;
     let end = if has_backlog { facts.forecast() } else { None };
     let mut parts = Vec::new();
     if has_backlog {

@@ -1,6 +1,6 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
-use crate::diagnosis::constants::STOPPED_AFTER_S;
+use crate::diagnosis::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::findings::failing::one_type_may_fail;
 use crate::diagnosis::findings::job_runs_long;
@@ -10,15 +10,6 @@ use crate::diagnosis::rule::finding::{Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
-
-/// Jobs that have been ready for longer than this many seconds count as waiting.
-pub(in crate::diagnosis) const WAITS: f64 = 3.0;
-/// Seconds of watching after which failures are known to be few, or have become a finding.
-const FAILURES_SHOW_S: f64 = 10.0;
-/// Seconds of watching that show whether anything moves at all.
-const MOVES_SHOW_S: f64 = 1.0;
-/// Where a job that failed keeps its lease, this many running jobs need evidence that others succeed.
-const MANY_HELD: u64 = 10;
 
 /// The answer to one question. A "no" is a finding.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,7 +80,7 @@ impl Facts<'_> {
         // A rate that comes from counts may be noise, but in a surveyed table it's all that there is.
         let seems_to_move =
             self.sample.survey.is_some() && self.trend.now.done.is_some_and(|done| done > 0.0);
-        self.oldest() >= WAITS && !seems_to_move && matches!(starts(self), Answer::TooEarly(_))
+        self.oldest() >= WAITS_S && !seems_to_move && matches!(starts(self), Answer::TooEarly(_))
     }
 
     /// Why waiting jobs have no age, if none was seen to start either.
@@ -141,12 +132,12 @@ fn starts(facts: Facts<'_>) -> Answer {
             };
             facts
                 .quiet_s()
-                .is_some_and(|quiet| quiet <= pace.longest_pause_s.unwrap_or(0.0) + WAITS + unread_s)
+                .is_some_and(|quiet| quiet <= pace.longest_pause_s.unwrap_or(0.0) + WAITS_S + unread_s)
         }
-        None => facts.trend.now.done.is_some_and(|done| done > 0.0),
+        None => false,
     };
     match why_waiting_is_normal(facts) {
-        Some(why) if !has_started || facts.oldest() >= WAITS => Answer::Yes(why),
+        Some(why) if !has_started || facts.oldest() >= WAITS_S => Answer::Yes(why),
         _ if has_started => Answer::Yes("jobs start".to_owned()),
         _ => Answer::TooEarly("no job was seen to start"),
     }
@@ -163,19 +154,19 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         .map(|lease| facts.run_limit(&lease.job_type).or(facts.usual_run(&lease.job_type)));
     if let Some(longest) = usual_runs.collect::<Option<Vec<f64>>>()?.into_iter().max_by(f64::total_cmp) {
         let running = counted(facts.at_work()?, "job");
-        return (longest >= WAITS)
+        return (longest >= WAITS_S)
             .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
     }
     let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
     if let Some(pause) = facts.usual_pause()
-        && pause >= WAITS
-        && still_s <= pause + WAITS
+        && pause >= WAITS_S
+        && still_s <= pause + WAITS_S
     {
         return Some(format!("workers usually take jobs within {}", age(pause)));
     }
     let poll_s = *facts.sample.activity.poll.current()?;
     let is_alive = facts.live_library_workers().is_some_and(|live| !live.is_empty());
-    (is_alive && poll_s > WAITS && still_s <= poll_s + WAITS)
+    (is_alive && poll_s > WAITS_S && still_s <= poll_s + WAITS_S)
         .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
 }
 
@@ -246,7 +237,7 @@ fn may_hide_failures(sample: &Sample) -> bool {
 /// Whether there are failures, and only watching can show how many successes they stand against.
 fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
     let Tally { succeeded, failed } = seen.last_minute;
-    if seen.watched_s < FAILURES_SHOW_S && attempts.is_some_and(one_type_may_fail) {
+    if seen.watched_s < JUST_NOW_S && attempts.is_some_and(one_type_may_fail) {
         return true;
     }
     let are_many_held = facts.sample.counts.running.current().is_some_and(|jobs| *jobs >= MANY_HELD);
@@ -255,7 +246,7 @@ fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -
     }
     let is_on_record = attempts
         .is_some_and(|attempts| attempts.has_successes && attempts.all.just_now != Tally::default());
-    if is_on_record || seen.watched_s >= FAILURES_SHOW_S || succeeded > failed.max(1) {
+    if is_on_record || seen.watched_s >= JUST_NOW_S || succeeded > failed.max(1) {
         return false;
     }
     if failed > 0 || attempts.is_some_and(|attempts| attempts.all.just_now.failed > 0) {

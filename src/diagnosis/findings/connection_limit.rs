@@ -1,6 +1,7 @@
 //! Work has stalled while the server refuses new connections, so workers probably can't connect.
 
 use super::{FINDINGS, Facts, Judged, Verdict, finding};
+use crate::diagnosis::constants::WAITS_S;
 use crate::diagnosis::rule::connections::{describe_limit, reached_limits};
 use crate::model::LimitOf;
 
@@ -22,9 +23,6 @@ finding! {
     leads_to: LeadsTo::Sessions,
 }
 
-/// On a full server, it's enough that a job has waited this many seconds while nothing runs.
-const WAITS: f64 = 3.0;
-
 fn judge(facts: Facts<'_>) -> Judged {
     let limit = match reached_limits(facts) {
         Ok([]) => return Judged::good("not reached"),
@@ -33,7 +31,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     // A pool may fill the limit of its role or database all day, so such a limit is no problem without a symptom.
     let mut symptoms = FINDINGS.iter().filter(|finding| finding.may_be_lockout);
-    let stands_still = limit.of == LimitOf::Server && facts.oldest() >= WAITS && facts.is_idle();
+    let stands_still = limit.of == LimitOf::Server && facts.oldest() >= WAITS_S && facts.is_idle();
     let has_stalled = stands_still || symptoms.any(|finding| finding.judge(facts).verdict == Verdict::Bad);
     Judged::bad_if(has_stalled && !facts.is_blocked(), format!("{} of {}", limit.used, limit.limit))
         .because(format!("{} · workers can't connect · {}", describe_limit(limit), facts.waiting()))

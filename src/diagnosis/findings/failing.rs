@@ -1,6 +1,7 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::constants::{FAILED_JOBS, FAILS_FOR_S, MANY_FAILURES, OVER_AFTER_S, SHARE_FROM};
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::series::TREND_SPAN;
@@ -23,17 +24,6 @@ finding! {
     rows: Rows::Lasting { open: rows, left: failed_jobs::left_behind },
     leads_to: LeadsTo::Causes,
 }
-
-/// Fewer failed jobs than this may be a coincidence.
-const JOBS: u64 = 5;
-/// Seconds without a success before failures count. One bad batch fails at once, and the next one succeeds.
-const LASTS_S: f64 = 5.0;
-/// This many failures count however quickly they came.
-const MANY: u64 = 200;
-/// Failures in the last minute from which their share counts.
-const SHARE_FROM: u64 = 10;
-/// Seconds after the last failure at which that share is history.
-const OVER_AFTER_S: f64 = 15.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let sample = facts.sample;
@@ -107,7 +97,7 @@ fn began(clues: Clues<'_>) -> Option<Since> {
         && let Some(seen) = clues.facts.sample.activity.seen_ends
         && let Some(watched) = by_account(clues.facts)
     {
-        let or_earlier = watched.seconds + LASTS_S >= seen.watched_s;
+        let or_earlier = watched.seconds + FAILS_FOR_S >= seen.watched_s;
         return Some(Since { or_earlier, ..clues.ago(watched.seconds)? });
     }
     began_in_past(clues, job_type).or_else(|| streak_start(clues.facts, job_type))
@@ -188,7 +178,7 @@ enum Failures {
 
 fn describe(attempts: &Attempts, of: &Outcomes) -> Option<Failures> {
     let lasted = of.streak_s.unwrap_or(0.0);
-    let is_every = of.streak >= JOBS && lasted >= LASTS_S || of.streak >= MANY;
+    let is_every = of.streak >= FAILED_JOBS && lasted >= FAILS_FOR_S || of.streak >= MANY_FAILURES;
     let minute = of.last_minute;
     let is_most = minute.failed >= SHARE_FROM.max(minute.succeeded * 3 / 2)
         && minute.succeeded > 0
@@ -196,12 +186,13 @@ fn describe(attempts: &Attempts, of: &Outcomes) -> Option<Failures> {
     if attempts.has_successes && (is_every || is_most) {
         return Some(if is_every { Failures::Every(lasted) } else { Failures::Most });
     }
-    (of.retrying_again >= JOBS && of.retrying_again * 3 >= of.retrying * 2).then_some(Failures::Repeated)
+    (of.retrying_again >= FAILED_JOBS && of.retrying_again * 3 >= of.retrying * 2)
+        .then_some(Failures::Repeated)
 }
 
 /// While jobs keep failing, the share of repeated failures swings around its limit. That must not end an alert.
 fn nearly_repeats(of: &Outcomes) -> bool {
-    of.retrying_again >= JOBS && of.retrying_again * 3 >= of.retrying
+    of.retrying_again >= FAILED_JOBS && of.retrying_again * 3 >= of.retrying
 }
 
 fn sentence(attempts: &Attempts, job_type: Option<&str>, of: &Outcomes) -> Option<String> {
@@ -275,7 +266,7 @@ fn watched_queue(seen: SeenEnds, attempts: Option<&Attempts>) -> Option<Watched>
         return None;
     }
     let failed = count(ends.failed);
-    let text = if ends.succeeded == 0 && ends.failed >= JOBS {
+    let text = if ends.succeeded == 0 && ends.failed >= FAILED_JOBS {
         format!("every job fails, {failed} in the last {}", age(seconds))
     } else if ends.failed >= SHARE_FROM {
         let all = count(ends.failed + ends.succeeded);
@@ -291,7 +282,7 @@ fn watched_type(seen: SeenEnds, attempts: &Attempts) -> Option<Watched> {
     let of = attempts.only_failing_type()?;
     // A short look can't see enough failures, but the log has those before it.
     let is_logged = seen.watched_s <= Attempts::RATE_SPAN_S && one_type_may_fail(attempts);
-    if ends.failed < if is_logged { JOBS } else { SHARE_FROM } {
+    if ends.failed < if is_logged { FAILED_JOBS } else { SHARE_FROM } {
         return None;
     }
     let text = format!(
@@ -307,7 +298,8 @@ fn watched_type(seen: SeenEnds, attempts: &Attempts) -> Option<Watched> {
 /// Whether jobs of one type keep failing for good, and only watching can show how many others end.
 pub(in crate::diagnosis) fn one_type_may_fail(attempts: &Attempts) -> bool {
     let Some(of) = attempts.only_failing_type() else { return false };
-    let are_many = of.outcomes.last_minute.failed >= 2 * SHARE_FROM && of.outcomes.just_now.failed > JOBS;
+    let are_many =
+        of.outcomes.last_minute.failed >= 2 * SHARE_FROM && of.outcomes.just_now.failed > FAILED_JOBS;
     are_many && !attempts.has_successes && attempts.all.retrying == 0
 }
 
@@ -322,7 +314,7 @@ fn watched_pile(seen: SeenEnds) -> Option<Watched> {
 /// Goes by the counters of pgwake's workers, where finished jobs leave no trace.
 fn by_reports(facts: Facts<'_>) -> Option<Judged> {
     let rates = Some(facts.trend.longer).filter(|rates| facts.trend.is_long && rates.done == Some(0.0))?;
-    let failed = rates.failed.filter(|failed| failed * TREND_SPAN.as_secs_f64() >= JOBS as f64)?;
+    let failed = rates.failed.filter(|failed| failed * TREND_SPAN.as_secs_f64() >= FAILED_JOBS as f64)?;
     // A worker that doesn't report might be succeeding.
     let all_report = facts.sample.holders.current()?.iter().all(|holder| holder.heartbeat.is_some());
     let culprit = Culprit::Failures { job_type: None, error: None };

@@ -1,6 +1,7 @@
 //! Work gets done, but jobs become due faster.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::constants::{GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG};
 use crate::model::Attempts;
 use crate::text::rate;
 
@@ -23,14 +24,6 @@ finding! {
     leads_to: LeadsTo::Jobs,
 }
 
-/// The backlog must grow by this share of the jobs that end, and by [`JOBS`] within the span of a rate.
-const SHARE: f64 = 0.1;
-const JOBS: f64 = 5.0;
-/// Fewer ready jobs are no backlog, whatever the rates say.
-const BACKLOG: u64 = 10;
-/// If no job has started or ended for this many seconds, the problem is another one.
-const MOVES_WITHIN_S: f64 = 6.0;
-
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     if !s.vitals.oldest_ready.is_current() {
@@ -39,7 +32,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let late = facts.lateness();
     let usual = facts.usual_pause().unwrap_or(0.0);
     let patience = facts.patience(late.job_type, Some(usual)).max(facts.poll_patience(late.job_type));
-    let are_few = s.counts.ready.exact_value().is_some_and(|jobs| *jobs < BACKLOG);
+    let are_few = s.counts.ready.exact_value().is_some_and(|jobs| *jobs < SMALLEST_BACKLOG);
     if late.seconds.min(facts.oldest_free()) <= patience || are_few {
         return Judged::good("no");
     }
@@ -58,7 +51,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let grows = moves
         && !facts.trend.has_shrunk
         && !facts.trend.is_burst
-        && growth > (SHARE * ended).max(JOBS / Attempts::RATE_SPAN_S);
+        && growth > (GROWTH_SHARE * ended).max(GROWTH_JOBS / Attempts::RATE_SPAN_S);
     if !grows {
         return Judged::good("no");
     }

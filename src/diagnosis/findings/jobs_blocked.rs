@@ -1,6 +1,7 @@
 //! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::constants::HANDOVER_S;
 use crate::model::{Blocked, Obstacle};
 use crate::text::{age, count, counted};
 
@@ -20,9 +21,6 @@ finding! {
     rows: Rows::Plain,
     leads_to: LeadsTo::Leases,
 }
-
-/// Seconds that a library may take to pass a key on.
-const HANDOVER_S: f64 = 5.0;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.held_back;
@@ -82,7 +80,7 @@ fn unknown_after(facts: Facts<'_>) -> f64 {
 }
 
 pub(in crate::diagnosis) fn is_dead(facts: Facts<'_>, by: &Obstacle) -> bool {
-    by.is_stuck || by.worker.as_ref().is_some_and(|worker| facts.is_gone(worker))
+    by.is_stuck || by.worker.as_ref().is_some_and(|worker| facts.gone_names().contains(worker.as_str()))
 }
 
 /// `the lock crm, which job 7001 has held for 3h00m; its worker is gone`.
@@ -98,7 +96,7 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
         return format!("{what}, which {holder} holds{}", if by.is_stuck { " but won't free" } else { "" });
     };
     let is_alive =
-        |name: &String| facts.live_library_workers().is_some_and(|all| all.iter().any(|w| w.name == *name));
+        |name: &String| facts.known_workers().any(|worker| worker.is_alive && worker.name == name);
     let worker = match &by.worker {
         Some(worker) if is_dead(facts, by) => format!("{worker} is dead"),
         None if by.is_stuck => "its worker is gone".to_owned(),

@@ -14,7 +14,7 @@ finding! {
     fires_when: "later work has overtaken up to ten late jobs, or any number after a week; or a lease is older than a week",
     gauge: Gauge::Explains(figures::OLDEST),
     level: Level::Warn,
-    lasts: Lasts::Fact,
+    lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Queue,
     needs: Needs::OwnEvidence,
@@ -37,13 +37,18 @@ fn judge(facts: Facts<'_>) -> Judged {
     let mut parts = Vec::new();
     let mut culprits = Vec::new();
     if let Some(first) = jobs.first() {
+        let culprit = facts.worst_type(|of| of.edge.unwrap_or(0.0));
+        let kind = match &culprit {
+            Some(Culprit::Type(name)) if !name.is_empty() => format!(" ({name})"),
+            _ => String::new(),
+        };
         parts.push(format!(
-            "later work has overtaken {} · job {} has waited {}",
+            "later work has overtaken {} · job {}{kind} has waited {}",
             quality.counted(jobs.len() as u64, "ready job"),
             first.id,
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
-        culprits.extend(facts.latest_type());
+        culprits.extend(culprit);
     }
     if let Some(first) = leases.first() {
         parts.push(format!(

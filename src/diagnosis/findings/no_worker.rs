@@ -1,8 +1,7 @@
 //! Jobs are due, and nobody works on them.
 
-use chrono::{DateTime, Utc};
-
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, figures, finding};
+use crate::diagnosis::constants::{PICK_UP_S, RECENT_REPORT_S};
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::model::{LibraryWorker, Trouble};
@@ -25,11 +24,6 @@ finding! {
     leads_to: LeadsTo::Workers,
 }
 
-/// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
-const RECENT: f64 = 20.0;
-/// Seconds that a worker may take to start a job without anything being wrong.
-const MOMENT: f64 = 2.0;
-
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = find_absence(facts);
     let is_ripe = judged.verdict == Verdict::Bad && !may_be_deploy(facts);
@@ -41,13 +35,11 @@ fn may_be_deploy(facts: Facts<'_>) -> bool {
     let sample = facts.sample;
     let Some(pace) = &sample.activity.pace else { return false };
     // The row of a worker that died before the last job ran is from an earlier crash.
-    let was_at_work = |last_beat: DateTime<Utc>, dead_after_s: f64| {
-        pace.last_progress.is_none_or(|last| (last - last_beat).as_seconds_f64() < dead_after_s)
-    };
-    let mut others = facts.library_workers().into_iter().flatten();
+    let mut dead = facts.known_workers().filter(|worker| !worker.is_alive && worker.runs_jobs);
     let has_crashed = abandoned_jobs(facts).is_some()
-        || facts.gone_workers().any(|w| was_at_work(w.seen_at, RECENT))
-        || others.any(|w| facts.is_gone(&w.name) && was_at_work(w.seen_at, w.dead_after_s));
+        || dead.any(|worker| {
+            pace.last_progress.is_none_or(|last| (last - worker.seen_at).as_seconds_f64() < worker.unseen_s)
+        });
     let is_in_time = sample.vitals.oldest_ready.is_current() && !facts.is_any_late();
     pace.had_worker && is_in_time && !has_crashed && !facts.limits.has_own_broken_for()
 }
@@ -99,7 +91,8 @@ fn find_absence(facts: Facts<'_>) -> Judged {
 
 fn began(clues: Clues<'_>) -> Option<Since> {
     let now = clues.facts.sample.taken_at;
-    let silent = clues.heartbeats().map(|(_, at)| at).max().map(|at| (now - at).as_seconds_f64());
+    let beats = clues.facts.known_workers().filter(|worker| worker.runs_jobs).map(|worker| worker.seen_at);
+    let silent = beats.max().map(|at| (now - at).as_seconds_f64());
     let expired = clues.first_expiry().map(|at| (now - at).as_seconds_f64());
     clues.quiet_for(silent.or(clues.waited_s()).or(expired))
 }
@@ -112,14 +105,14 @@ fn is_done_by_others(facts: Facts<'_>) -> bool {
         .current()
         .into_iter()
         .flatten()
-        .any(|w| (s.taken_at - w.seen_at).as_seconds_f64() < RECENT);
+        .any(|w| (s.taken_at - w.seen_at).as_seconds_f64() < RECENT_REPORT_S);
     let arrived = s.flow.arrived.current().copied().unwrap_or(0.0);
     !has_recent_report && s.flow.done.current().is_some_and(|done| *done >= 0.5 && *done >= arrived / 10.0)
 }
 
 /// Whether workers without heartbeats take jobs now and then, and their next turn isn't overdue.
 fn is_polled(facts: Facts<'_>) -> bool {
-    let pause = facts.usual_pause().filter(|pause| *pause >= MOMENT);
+    let pause = facts.usual_pause().filter(|pause| *pause >= PICK_UP_S);
     let never_reported = facts.sample.workers.current().is_some_and(Vec::is_empty);
     never_reported
         && pause.zip(facts.quiet_s()).is_some_and(|(pause, quiet)| quiet <= pause * 2.0)
@@ -166,18 +159,18 @@ fn is_leaderless(facts: Facts<'_>) -> bool {
 /// configured worker may not register.
 fn is_deserted(facts: Facts<'_>, last: Option<&LibraryWorker>) -> bool {
     let usual = facts.usual_pause().unwrap_or(0.0);
-    let mut pause = (usual * 2.0).clamp(MOMENT, facts.lateness().limit_s.max(MOMENT));
+    let mut pause = (usual * 2.0).clamp(PICK_UP_S, facts.lateness().limit_s.max(PICK_UP_S));
     if let Some(last) = last
         && usual <= facts.poll_patience(None)
     {
         // Its polls explain the pauses, so only work since its death would point to another worker.
-        pause = pause.min(last.silent_s(facts.sample.taken_at) - last.dead_after_s).max(MOMENT);
+        pause = pause.min(last.silent_s(facts.sample.taken_at) - last.dead_after_s).max(PICK_UP_S);
     }
     let works =
         facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);
     let has_session =
         last.is_none() && facts.worker_sessions().is_some_and(|sessions| sessions.workers > 0);
-    !works && !has_session && facts.oldest() >= MOMENT
+    !works && !has_session && facts.oldest() >= PICK_UP_S
 }
 
 /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
@@ -189,8 +182,11 @@ pub(in crate::diagnosis) fn why_probably(facts: Facts<'_>) -> Option<String> {
     let still = facts.standstill_of(facts.oldest())?;
     let sessions = facts.worker_sessions()?;
     let at = facts.sample.taken_at;
-    let has_beaten =
-        facts.live_library_workers().into_iter().flatten().any(|w| w.silent_s(at) < still.seconds - MOMENT);
+    let has_beaten = facts
+        .live_library_workers()
+        .into_iter()
+        .flatten()
+        .any(|w| w.silent_s(at) < still.seconds - PICK_UP_S);
     // A worker that runs a long job needs no session meanwhile.
     let may_be_busy = facts.leases().iter().any(|lease| {
         let longest =

@@ -45,17 +45,13 @@ fn usual_run(facts: Facts<'_>, job_type: &str) -> f64 {
         .into_iter()
         .flatten()
         .max_by(f64::total_cmp);
-    let has_no_past = activity.pace.is_some() && facts.usual_pause().is_none();
-    own.or(facts.usual_pause()).unwrap_or(if has_no_past { facts.lateness().limit_s / 2.0 } else { 0.0 })
+    own.or(facts.usual_pause()).unwrap_or(facts.lateness().limit_s / 2.0)
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(running) = facts.at_work() else { return Judged::unread(&s.counts.running) };
     let done = s.flow.done.current();
-    if done.is_none() && s.activity.pace.is_none() {
-        return Judged::unread(&s.flow.done);
-    }
     let leases = facts.leases();
     let newest = leases.iter().filter_map(|lease| facts.held_s(lease)).min_by(f64::total_cmp);
     if !leases.is_empty() && newest.is_none() {

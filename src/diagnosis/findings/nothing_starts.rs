@@ -23,9 +23,6 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
-    if s.activity.pace.is_none() {
-        return Judged::not_applicable("starts of jobs weren't followed");
-    }
     if !s.vitals.oldest_ready.is_current() {
         return Judged::not_applicable("the age of the oldest ready job is unknown");
     }

@@ -1,6 +1,7 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::constants::FEW_LOCKED_ROWS;
 use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::ago;
@@ -21,9 +22,6 @@ finding! {
     rows: Rows::By(offer_to_end),
     leads_to: LeadsTo::Sessions,
 }
-
-/// Among this few due jobs, the share of the locked ones changes with each job that arrives.
-const FEW: u64 = 10;
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.locked_rows;
@@ -50,7 +48,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 }
 
 fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {
-    if rows.seen > FEW || !holds_by_lock(facts) {
+    if rows.seen > FEW_LOCKED_ROWS || !holds_by_lock(facts) {
         return rows.stuck_by();
     }
     let too_long = rows

@@ -1,6 +1,7 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::constants::{AFTER_THE_STOP, JUST_NOW_S, RECORDED_RUNS, SAME_AGE_S, SKIPPED_TYPE};
 use crate::diagnosis::rule::finding::StopsClaims;
 use crate::model::{LibraryWorker, Quality, TypeCount};
 use crate::text::{age, counted};
@@ -23,17 +24,6 @@ finding! {
     leads_to: LeadsTo::Jobs,
 }
 
-/// A job type counts as skipped if it has waited this many times as long as any type that gets done.
-const SKIPPED: f64 = 10.0;
-/// Tolerance for comparing two measurements of the same job's age, in seconds.
-const SAME: f64 = 1.0;
-/// Other types get done if a job ended within this many seconds.
-const LATELY_S: f64 = 10.0;
-/// A statement within this last share of a standstill wasn't just the end of the last job.
-const AFTER_THE_STOP: f64 = 0.6;
-/// Fewer runs of a type may all be from one turn of a worker that a timer starts.
-const ONE_TURN: u64 = 5;
-
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(backlog) = facts.backlog else {
         return Judged::not_applicable("jobs by type are read less often");
@@ -44,7 +34,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let mut types = waiting_types(facts);
     // The age of such a type is that of a leftover.
     if !facts.leftover_jobs().is_empty() {
-        types.retain(|of| oldest(of) <= facts.oldest() + SAME);
+        types.retain(|of| oldest(of) <= facts.oldest() + SAME_AGE_S);
     }
     let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of, &types)?)))
     else {
@@ -112,7 +102,7 @@ fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
     let read_at = facts.sample.activity.sessions.at()?;
     let idle_s = sessions.last_active.map(|at| (read_at - at).as_seconds_f64());
     let still_s = still.seconds - (facts.sample.taken_at - read_at).as_seconds_f64();
-    let lately_s = (still_s * AFTER_THE_STOP).min(facts.poll_patience(None).max(LATELY_S));
+    let lately_s = (still_s * AFTER_THE_STOP).min(facts.poll_patience(None).max(JUST_NOW_S));
     if idle_s.is_some_and(|idle| idle < lately_s) {
         return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
     }
@@ -152,8 +142,9 @@ fn waiting_types(facts: Facts<'_>) -> Vec<&TypeCount> {
     let since =
         facts.backlog.map_or(0.0, |backlog| (facts.sample.taken_at - backlog.taken_at).as_seconds_f64());
     let first = facts.sample.vitals.oldest_ready.current();
-    let still_waits =
-        |t: &&TypeCount| first.is_none_or(|first| first.is_some_and(|age| age + SAME >= oldest(t) + since));
+    let still_waits = |t: &&TypeCount| {
+        first.is_none_or(|first| first.is_some_and(|age| age + SAME_AGE_S >= oldest(t) + since))
+    };
     let mut types: Vec<&TypeCount> = facts.ready_types().filter(still_waits).collect();
     types.sort_by(|a, b| oldest(b).total_cmp(&oldest(a)));
     types
@@ -172,7 +163,7 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     // A timer may start the workers of this type. Its jobs have then waited as long before.
     let is_unusual = waited > facts.patience(Some(job_type), longest_wait(facts, job_type).or(Some(0.0)));
     if is_unusual
-        && ran_ago(facts, job_type).is_none_or(|ago| ago > LATELY_S)
+        && ran_ago(facts, job_type).is_none_or(|ago| ago > JUST_NOW_S)
         && let Some(why) = why_unserved(facts, job_type)
     {
         return Some(why);
@@ -186,19 +177,18 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     // In a backlog, the types that get done wait, too.
     let gets_done = |other: &&&TypeCount| {
         other.job_type != job_type
-            && (facts.sample.activity.pace.is_none()
-                || ran_ago(facts, &other.job_type).is_some_and(|ago| ago < patience)
+            && (ran_ago(facts, &other.job_type).is_some_and(|ago| ago < patience)
                 || oldest(other) < waited / 2.0)
     };
     let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
-    (waited > patience && !has_run && are_others_done(facts, waited) && next * SKIPPED < waited)
+    (waited > patience && !has_run && are_others_done(facts, waited) && next * SKIPPED_TYPE < waited)
         .then(|| "other types get done".to_owned())
 }
 
 /// Whether other work goes on, and this type was served just before, too rarely to know its usual wait.
 fn may_await_timer(facts: Facts<'_>, job_type: &str, waited: f64) -> bool {
     let recorded = facts.sample.activity.attempts.current().and_then(|attempts| attempts.of_type(job_type));
-    recorded.is_some_and(|of| (1..ONE_TURN).contains(&of.runs))
+    recorded.is_some_and(|of| (1..RECORDED_RUNS).contains(&of.runs))
         && ran_ago(facts, job_type).is_some_and(|ago| ago <= facts.wait_limit(Some(job_type)))
         && waited <= facts.patience(Some(job_type), None)
         && are_others_done(facts, waited)
@@ -213,10 +203,7 @@ fn has_other_run(facts: Facts<'_>, job_type: &str) -> bool {
 
 /// Whether any job ran lately, and long after those of the waiting type became due.
 fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
-    match facts.sample.activity.pace {
-        Some(_) => facts.quiet_s().is_some_and(|quiet| quiet < LATELY_S.min(waited / 2.0)),
-        None => facts.sample.flow.done.current().is_some_and(|done| *done > 0.0),
-    }
+    facts.quiet_s().is_some_and(|quiet| quiet < JUST_NOW_S.min(waited / 2.0))
 }
 
 /// How long this type may be passed over.
@@ -224,7 +211,7 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
     let activity = &facts.sample.activity;
     let has_blocked =
         activity.held_back.current().is_some_and(|held| held.blocked.iter().any(|group| group.are_ready));
-    if activity.pace.is_none() || has_blocked {
+    if has_blocked {
         return facts.wait_limit(Some(job_type));
     }
     let usual = facts.usual_pause();

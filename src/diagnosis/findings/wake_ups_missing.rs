@@ -1,6 +1,7 @@
 //! Workers are idle although jobs wait, or find most jobs without a wake-up.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::constants::{NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S};
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::model::{BudgetState, WorkerRow};
 use crate::text::{age, percent};
@@ -22,13 +23,6 @@ finding! {
     leads_to: LeadsTo::WakeUps,
 }
 
-/// When wake-ups work, an idle worker claims a job within this many seconds.
-const NOT_WOKEN: f64 = 2.0;
-/// Shorter limit on a job's wait, in seconds, for when pgwake's own listener receives no wake-ups either.
-const NOT_ANNOUNCED: f64 = 0.5;
-/// In a library's queue, the wait must be this long, too, because many of their workers also poll every few seconds.
-const NOT_POLLED: f64 = 6.0;
-
 fn judge(facts: Facts<'_>) -> Judged {
     if facts.reports_no_workers() {
         return judge_library(facts);
@@ -40,7 +34,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     // No wake-up is sent when a scheduled job becomes due. pgwake's workers track due times, but workers that use the
     // SQL functions may only poll.
     let are_idle =
-        facts.is_idle() && facts.oldest() >= NOT_WOKEN && workers.iter().any(|w| sleeps(facts, w));
+        facts.is_idle() && facts.oldest() >= PICK_UP_S && workers.iter().any(|w| sleeps(facts, w));
     let listens = workers.iter().any(|worker| !worker.uses_sql());
     if listens && may_claim(facts) && (is_silent || are_idle) {
         let reason = if is_silent { "jobs arrive without a wake-up" } else { "workers are idle" };
@@ -67,7 +61,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 fn sleeps(facts: Facts<'_>, worker: &WorkerRow) -> bool {
     let reported_s = (facts.sample.taken_at - worker.seen_at).as_seconds_f64();
     let has_reported =
-        reported_s + 1.0 < facts.oldest() && worker.idle_s.is_none_or(|idle| idle >= NOT_WOKEN);
+        reported_s + 1.0 < facts.oldest() && worker.idle_s.is_none_or(|idle| idle >= PICK_UP_S);
     has_reported || facts.heard.is_none_or(|heard| heard.per_second == 0.0)
 }
 
@@ -81,7 +75,7 @@ fn judge_library(facts: Facts<'_>) -> Judged {
     // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
     let is_there =
         sessions.workers > 0 || facts.live_library_workers().is_some_and(|live| !live.is_empty());
-    let was_woken = facts.heard.and_then(|heard| heard.wait_before_s).is_some_and(|wait| wait <= NOT_WOKEN);
+    let was_woken = facts.heard.and_then(|heard| heard.wait_before_s).is_some_and(|wait| wait <= PICK_UP_S);
     let listens = sessions.listeners > 0 || is_there && was_woken;
     let is_silent = facts.heard.is_some_and(|heard| heard.is_silent);
     let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
@@ -90,8 +84,8 @@ fn judge_library(facts: Facts<'_>) -> Judged {
     let was_polled = was_woken
         && facts
             .heard
-            .is_some_and(|heard| heard.wait_since_s >= NOT_POLLED && facts.oldest() < heard.wait_since_s);
-    let jobs_wait = is_idle && waited >= NOT_POLLED || was_polled;
+            .is_some_and(|heard| heard.wait_since_s >= NOT_POLLED_S && facts.oldest() < heard.wait_since_s);
+    let jobs_wait = is_idle && waited >= NOT_POLLED_S || was_polled;
     if !(listens && is_silent && jobs_wait) || facts.is_blocked() {
         return Judged::good("no");
     }

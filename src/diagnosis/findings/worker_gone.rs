@@ -66,14 +66,15 @@ fn judge(facts: Facts<'_>) -> Judged {
 fn began(clues: Clues<'_>) -> Option<Since> {
     let facts = clues.facts;
     let deaths = facts.deaths();
+    let dead: Vec<_> = facts.known_workers().filter(|worker| !worker.is_alive).collect();
     let ends = facts.sample.holders.current()?.iter().filter_map(|holder| {
         deaths.of(Held {
             holder: &holder.name,
             since: holder.oldest_since,
             expires: holder.next_expiry,
         })?;
-        let beats = clues.heartbeats().filter(|(name, _)| *name == holder.name && facts.is_gone(name));
-        beats.map(|(_, at)| at).max().max(holder.oldest_since).or(holder.next_expiry)
+        let last_beat = dead.iter().find(|worker| worker.name == holder.name).map(|worker| worker.seen_at);
+        last_beat.max(holder.oldest_since).or(holder.next_expiry)
     });
     ends.min().map(Since::at)
 }

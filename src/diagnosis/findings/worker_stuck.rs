@@ -1,6 +1,7 @@
 //! A worker sends heartbeats, but doesn't try to claim the jobs that are due.
 
 use super::{Culprit, Facts, Judged, finding};
+use crate::diagnosis::constants::REPORT_S;
 use crate::model::{BudgetState, WorkerRow};
 
 finding! {
@@ -22,12 +23,9 @@ finding! {
     leads_to: LeadsTo::Workers,
 }
 
-/// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.
-const REPORT: f64 = 10.0;
-
 fn judge(facts: Facts<'_>) -> Judged {
     let Some(workers) = facts.workers() else { return Judged::unread(&facts.sample.workers) };
-    let longest = facts.fallback_s + REPORT;
+    let longest = facts.fallback_s + REPORT_S;
     // A worker that is running long jobs may have no capacity to claim more.
     let is_busy = |w: &WorkerRow| {
         facts.sample.holders.current().is_none_or(|all| all.iter().any(|h| h.name == w.name))

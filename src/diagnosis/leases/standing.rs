@@ -3,15 +3,9 @@
 use std::collections::{HashMap, HashSet};
 
 use super::orphans::{Death, Deaths, Held};
+use crate::diagnosis::constants::{BESIDE_OTHERS_S, STOPPED_AFTER_S, WITHOUT_PAST_S};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Lease, OnFailure};
-
-/// A job whose type has no past is long after this many seconds, if other jobs end and its worker may be dead.
-const BESIDE_OTHERS_S: f64 = 900.0;
-/// Any other job whose type has no past is long after this many seconds.
-const WITHOUT_PAST_S: f64 = 3600.0;
-/// A job is stuck this many seconds after its last heartbeat, however long its type takes.
-const LONGEST_SILENCE_S: f64 = 300.0;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
@@ -78,12 +72,11 @@ pub(crate) struct LeaseJudge<'a> {
 
 impl<'a> LeaseJudge<'a> {
     pub(crate) fn new(facts: Facts<'a>) -> Self {
-        let own = facts.workers().into_iter().flatten().map(|worker| worker.name.as_str());
-        let others = facts.live_library_workers().into_iter().flatten().map(|worker| worker.name.as_str());
+        let alive = facts.known_workers().filter(|worker| worker.is_alive && worker.runs_jobs);
         Self {
             facts,
             deaths: facts.deaths(),
-            alive: own.chain(others).collect(),
+            alive: alive.map(|worker| worker.name).collect(),
             limits: HashMap::new(),
             has_any_past: facts.has_any_past(),
             shortest_long_s: facts.shortest_long_run(),
@@ -145,7 +138,7 @@ impl<'a> LeaseJudge<'a> {
             || self.facts.sample.ways.leases_follow_heartbeats() && lease.expires.is_some();
         let limit = self.limit(lease, is_worker_alive)?;
         if let Some(seconds) = silent_s {
-            let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, LONGEST_SILENCE_S);
+            let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
             if seconds > allowed_s {
                 let limit = RunLimit { seconds: allowed_s, basis: Basis::Heartbeat };
                 return Some(LongRun {
@@ -198,8 +191,6 @@ impl<'a> LeaseJudge<'a> {
             }
             return Some(limit);
         }
-        // Recordings without it don't say whether the type had a past.
-        facts.sample.activity.pace.as_ref()?;
         let mut limit = RunLimit { seconds: WITHOUT_PAST_S, basis: Basis::NoPast };
         if (self.has_any_past || lease.run.is_overtaken) && !is_worker_alive {
             limit = RunLimit { seconds: BESIDE_OTHERS_S, basis: Basis::OtherJobs };

@@ -4,6 +4,7 @@ use super::culprit::Culprit;
 use super::since::{Clues, Since};
 use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
+use crate::diagnosis::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::memo::Recent;
 use crate::model::{Reading, Screen, Trouble, text_enum};
@@ -205,11 +206,6 @@ pub(in crate::diagnosis) enum Lasts {
     ValueFor(fn(Facts<'_>) -> f64),
 }
 
-/// Seconds that a yes-or-no condition must stay clear before its alert ends.
-const FACT_IS_OVER: f64 = 3.0;
-/// Seconds that a `ConfirmedFact` has already held by the time of its first verdict.
-const CONFIRMED_FOR: f64 = 2.0;
-
 impl PartialEq for Finding {
     fn eq(&self, other: &Self) -> bool {
         self.name == other.name
@@ -288,8 +284,10 @@ impl Finding {
     /// Seconds that the condition must hold before the alert fires.
     pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
+            // The rows prove how long it has lasted.
+            _ if self.is_harm() && !facts.may_show_work() => 0.0,
             Lasts::Fact => facts.limits.broken_for_s,
-            Lasts::ConfirmedFact => facts.limits.broken_for_s - CONFIRMED_FOR,
+            Lasts::ConfirmedFact => facts.limits.broken_for_s - CONFIRMED_FOR_S,
             Lasts::Value => 0.0,
             Lasts::ValueFor(seconds) => seconds(facts),
         }
@@ -297,7 +295,7 @@ impl Finding {
 
     pub(in crate::diagnosis) fn ends_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
-            Lasts::Fact | Lasts::ConfirmedFact => FACT_IS_OVER.min(facts.limits.resolve_after_s),
+            Lasts::Fact | Lasts::ConfirmedFact => FACT_IS_OVER_S.min(facts.limits.resolve_after_s),
             _ => facts.limits.resolve_after_s,
         }
     }
@@ -364,9 +362,6 @@ impl Facts<'_> {
         (!oldest.is_current()).then(|| Judged::unread(oldest))
     }
 }
-
-/// A firing alert can only end when its value is below this share of the limit.
-const MARGIN: f64 = 0.9;
 
 impl Judged {
     fn new(verdict: Verdict, figure: impl Into<String>) -> Self {

@@ -75,11 +75,4 @@ impl Clues<'_> {
     pub(in crate::diagnosis) fn first_expiry(&self) -> Option<DateTime<Utc>> {
         self.facts.expired_leases().filter_map(|lease| lease.expires).min()
     }
-
-    /// The name and the last heartbeat of each worker on record.
-    pub(in crate::diagnosis) fn heartbeats(&self) -> impl Iterator<Item = (&str, DateTime<Utc>)> {
-        let own = self.facts.sample.workers.current().into_iter().flatten();
-        let others = self.facts.library_workers().into_iter().flatten();
-        own.map(|w| (w.name.as_str(), w.seen_at)).chain(others.map(|w| (w.name.as_str(), w.seen_at)))
-    }
 }

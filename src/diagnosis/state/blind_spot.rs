@@ -86,10 +86,10 @@ mod tests {
     #[test]
     fn a_table_without_times_is_ok_only_once_a_job_has_started() {
         let mut sample = backlog(0, Reading::unknown(Trouble::NotApplicable("no due time".to_owned())));
-let tracker = Tracker::new(Thresholds::default(), 30.0);
-assert_eq!(check(std::slice::from_ref(&sample), &tracker, &Ranges::default()).0, Level::Unknown);
-assert_eq!(tracker.diagnose(&sample).level, Level::Unknown);
-sample.activity.pace.as_mut().unwrap().last_progress = Some(sample.taken_at);
+        let tracker = Tracker::new(Thresholds::default(), 30.0);
+        assert_eq!(check(std::slice::from_ref(&sample), &tracker, &Ranges::default()).0, Level::Unknown);
+        assert_eq!(tracker.diagnose(&sample).level, Level::Unknown);
+        sample.activity.pace.as_mut().unwrap().last_progress = Some(sample.taken_at);
         let (level, line) =
             check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
         assert_eq!(level, Level::Ok, "{line}");

@@ -1,7 +1,5 @@
 //! The facts by which findings are judged.
 
-use std::collections::HashSet;
-
 use super::memo::Memo;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
@@ -179,31 +177,6 @@ impl<'a> Facts<'a> {
         let is_done = self.sample.flow.done.current().map(|done| *done <= 0.0);
         let is_quiet = is_done.or_else(|| waits.current().map(|share| *share >= 1.0));
         self.at_work() == Some(0) && is_quiet == Some(true)
-    }
-
-    /// Workers that once sent heartbeats but are now dead.
-    pub(in crate::diagnosis) fn gone_workers(&self) -> impl Iterator<Item = &'a WorkerRow> {
-        let at = self.sample.taken_at;
-        self.sample.workers.current().into_iter().flatten().filter(move |w| !w.is_alive(at))
-    }
-
-    /// The names for which [`Facts::is_gone`] holds. Asking that for each of hundreds of workers is slow.
-    pub(in crate::diagnosis) fn gone_names(&self) -> HashSet<&'a str> {
-        let (others, at) =
-            (self.sample.library_workers.current().into_iter().flatten(), self.sample.taken_at);
-        let mut gone: HashSet<&str> =
-            others.clone().filter(|w| !w.is_alive(at)).map(|w| w.name.as_str()).collect();
-        others.filter(|w| w.is_alive(at)).for_each(|w| _ = gone.remove(w.name.as_str()));
-        gone.extend(self.gone_workers().map(|w| w.name.as_str()));
-        gone
-    }
-
-    pub(in crate::diagnosis) fn is_gone(&self, worker: &str) -> bool {
-        let mut own = self.sample.workers.current().into_iter().flatten();
-        let others = self.sample.library_workers.current().into_iter().flatten();
-        own.any(|w| w.name == worker && !w.is_alive(self.sample.taken_at))
-            || others.filter(|w| w.name == worker).map(|w| w.is_alive(self.sample.taken_at)).max()
-                == Some(false)
     }
 }
 

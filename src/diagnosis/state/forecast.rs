@@ -1,11 +1,8 @@
 //! When a backlog that shrinks will be gone.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::STOPPED_AFTER_S;
+use crate::diagnosis::constants::{RATE_NOISE, STOPPED_AFTER_S};
 use crate::model::Quality;
-
-/// Arrival and completion rates that differ by less than this share count as equal.
-const NOISE: f64 = 0.05;
 
 impl Facts<'_> {
     /// `empty in ~3m`. `None` unless the backlog shrinks.
@@ -25,7 +22,10 @@ impl Facts<'_> {
             return None;
         }
         let by_minutes = self.awaited_ready().zip(pace.shrinks_by).map(|(jobs, rate)| jobs as f64 / rate);
-        self.empty_in_s().into_iter().chain(by_minutes).min_by(f64::total_cmp)
+        // In a short look, a few jobs of other types would pass for a trend.
+        let is_noise = !self.trend.is_long && self.sample.counts.ready.exact_value().is_some();
+        let by_seconds = if is_noise { None } else { self.empty_in_s() };
+        by_seconds.into_iter().chain(by_minutes).min_by(f64::total_cmp)
     }
 
     fn empty_in_s(&self) -> Option<f64> {
@@ -40,7 +40,7 @@ impl Facts<'_> {
         }
         // The longer average may be from before the backlog, when little was done.
         let is_shrinking =
-            |done: f64, arrived: f64| (done - arrived > NOISE * done).then_some(done - arrived);
+            |done: f64, arrived: f64| (done - arrived > RATE_NOISE * done).then_some(done - arrived);
         let by_now = is_shrinking(now.done?, now.arrived?)?;
         let by_longer =
             longer.done.zip(longer.arrived).and_then(|(done, arrived)| is_shrinking(done, arrived));

@@ -2,21 +2,10 @@
 
 use super::facts::Facts;
 use crate::config::Thresholds;
+use crate::diagnosis::constants::{
+    FAR_LONGER, RECORDED_RUNS, SEEN_RUNS, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT,
+};
 use crate::model::{Lease, TypeCount};
-
-/// Shares of the limit for the oldest ready job. With the default of 60 s they are 10, 15 and 36 s.
-/// No wait shorter than this is a problem, however quick the queue usually is.
-const SHORTEST_WAIT: f64 = 1.0 / 6.0;
-/// The same for the time that a job runs.
-const SHORTEST_RUN: f64 = 0.25;
-/// Without a past to compare with, workers may poll this rarely.
-const UNKNOWN_WAIT: f64 = 0.6;
-
-/// The usual run time of a type is known after this many runs on record, or [`SEEN_RUNS`] that pgwake saw itself.
-const RECORDED_RUNS: u64 = 5;
-const SEEN_RUNS: u64 = 3;
-/// A job is far too long if it has run this many times as long as any before it.
-const FAR_LONGER: f64 = 5.0;
 
 /// The wait that's closest to its limit, or furthest beyond it.
 #[derive(Clone, Copy, Debug)]

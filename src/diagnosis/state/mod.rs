@@ -13,3 +13,4 @@ pub(super) mod quantity;
 pub(super) mod run_count;
 pub mod series;
 pub(super) mod standstill;
+mod workers;

@@ -1,11 +1,9 @@
 //! Whether jobs that could start have waited unusually long while none started or ended. That's a symptom, not a cause.
 
 use super::facts::Facts;
+use crate::diagnosis::constants::POLL_SLACK_S;
 use crate::model::{LibraryWorker, WorkerSessions};
 use crate::text::{age, ago, counted};
-
-/// Seconds that a poll may come late.
-const POLL_SLACK_S: f64 = 5.0;
 
 #[derive(Clone, Copy, Debug)]
 pub(in crate::diagnosis) struct Standstill {

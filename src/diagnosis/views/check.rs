@@ -181,7 +181,10 @@ fn check_findings(
         let text = describe_problem(sample, finding, judged);
         if judged.is_pending() {
             problems.pending.push(format!("{text} (pending)"));
-        } else if place == 0 || !finding.is_harm() {
+        } else if place > 0 && finding.is_harm() {
+            // Its cause has the figures.
+            problems.all.push((finding.level, format!("{}: {}", sample.queue, finding.title)));
+        } else {
             problems.all.push((finding.level_for(judged), text));
         }
     }

@@ -47,8 +47,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -97,7 +98,8 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
@@ -126,8 +128,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -176,7 +179,8 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
@@ -869,6 +873,16 @@ select * from (
 (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version from "pgwake"."jobs" t where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
 
+-- first_jobs
+select case when length(f.id) <= 400 then f.id end as id, f.attempts,
+       date_part('epoch', now()) - date_part('epoch', now() - f.due) as due
+from (
+  (select (t."id")::text, (t."run_at"), (t."attempts"::int8)::int8 from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
+   and (t."run_at") >= now() - make_interval(secs => date_part('epoch', now()) - $2::float8) order by (t."run_at") limit $1)
+) f(id, due, attempts)
+order by f.due
+limit $1;
+
 -- first_of_type
 (select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by (t."run_at") limit 1)
 union all
@@ -877,6 +891,18 @@ union all
 (select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'running') and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by t."locked_until", t."id" limit 1)
 union all
 (select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'failed') and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by t."id" desc limit 1) limit 1;
+
+-- followed_jobs
+select pgwake_followed.id, f.state, f.attempts
+from unnest($1::text[]) pgwake_followed(id), lateral (
+  select * from ((select case
+     when (t."status" = 'running') then 'running'
+     when (t."status" = 'ready' and t."run_at" <= now()) then 'ready'
+     when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled'
+     when (t."status" = 'done') then 'done'
+     when (t."status" = 'failed') then 'failed' end, (t."attempts"::int8)::int8
+   from "pgwake"."jobs" t where (t."id" = pgwake_followed.id::text::bigint) limit 1)) f(state, attempts) limit 1
+) f;
 
 -- give_back
 with held as materialized (

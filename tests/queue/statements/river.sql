@@ -49,8 +49,9 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -99,7 +100,8 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
@@ -145,8 +147,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -195,7 +198,8 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
@@ -247,8 +251,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -297,7 +302,8 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
@@ -332,8 +338,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
                lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
         from ended where not waits and ago is not null) s
 ), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed
+  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
+  select job::int8 as id, bool_or(outcome = 'failed') as failed,
+         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
   from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
     and length(job) between 1 and 18
   group by job
@@ -382,7 +389,8 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
                order by e.ago limit 25) x) end,
        t.runs, t.longest_run, t.longest_wait,
        b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last), (select count(*) from ids where id >= f.first)
+       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
+       (select count(*) from ids where id >= f.first)
 from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
              streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
      bounds b, starts s, failed_ids f;
@@ -488,6 +496,16 @@ select * from (
 (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version from "public"."river_job" t where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
 
+-- first_jobs
+select case when length(f.id) <= 400 then f.id end as id, f.attempts,
+       date_part('epoch', now()) - date_part('epoch', now() - f.due) as due
+from (
+  (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
+   and (t.scheduled_at) >= now() - make_interval(secs => date_part('epoch', now()) - $2::float8) order by (t.scheduled_at) limit $1)
+) f(id, due, attempts)
+order by f.due
+limit $1;
+
 -- first_of_type
 (select (t.id)::text from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
 union all
@@ -504,6 +522,22 @@ union all
 (select (t.id)::text from "public"."river_job" t where (t.state = 'pending') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)
 union all
 (select (t.id)::text from "public"."river_job" t where (t.state = 'cancelled') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1) limit 1;
+
+-- followed_jobs
+select pgwake_followed.id, f.state, f.attempts
+from unnest($1::text[]) pgwake_followed(id), lateral (
+  select * from ((select case
+     when (t.state = 'running') then 'running'
+     when (t.state = 'available' and t.scheduled_at <= now()) then 'ready'
+     when (t.state = 'scheduled') then 'scheduled'
+     when (t.state = 'retryable') then 'scheduled'
+     when (t.state = 'available' and t.scheduled_at > now()) then 'scheduled'
+     when (t.state = 'pending') then 'blocked'
+     when (t.state = 'completed') then 'done'
+     when (t.state = 'discarded') then 'failed'
+     when (t.state = 'cancelled') then 'cancelled' end, (t.attempt)::int8
+   from "public"."river_job" t where (t.id = pgwake_followed.id::text::bigint) limit 1)) f(state, attempts) limit 1
+) f;
 
 -- give_up
 with pgwake_found as materialized (

@@ -1,0 +1,118 @@
+//! Harm sets the level, and `status`, `check` and the alerts agree on it.
+
+use serde_json::Value;
+
+use super::own_table::Own;
+use crate::support::database;
+use crate::support::queue::{migrated, run as sql};
+
+const JOBS: &str = "
+create table jobs (id bigserial primary key, kind text not null default 'mail', status text not null default 'pending',
+  attempts int not null default 0, run_at timestamptz not null default now(), locked_at timestamptz, locked_by text,
+  finished_at timestamptz, last_error text);
+create index on jobs (status, run_at);
+create index on jobs (finished_at);";
+const TABLE: [&str; 2] = ["--table", "jobs"];
+
+/// Jobs that started when they were due, and took `run`. The last ended `ago`.
+fn done(ago: &str, run: &str) -> String {
+    format!(
+        "insert into jobs (status, attempts, run_at, locked_at, locked_by, finished_at)
+         select 'done', 1, t - interval '{run}', t - interval '{run}', 'w1', t
+         from generate_series(19, 0, -1) n, lateral (select now() - interval '{ago}' - n * interval '{run}') e(t);"
+    )
+}
+
+fn waiting(jobs: u32, kind: &str, since: &str) -> String {
+    format!(
+        "insert into jobs (kind, run_at) select '{kind}', now() - interval '{since}' from generate_series(1, {jobs});"
+    )
+}
+
+fn running(since: &str) -> String {
+    format!(
+        "insert into jobs (status, attempts, run_at, locked_at, locked_by)
+         values ('running', 1, now() - interval '{since}', now() - interval '{since}', 'w1');"
+    )
+}
+
+async fn table(rows: &[String]) -> Own {
+    let own = Own { db: database().await };
+    add(&own, &format!("{JOBS}{}", rows.concat())).await;
+    own
+}
+
+async fn add(own: &Own, statements: &str) {
+    let client = own.db.connect().await;
+    sql(&client, statements).await;
+    // This session may outlive its client for a while, and must not look like a worker's.
+    sql(&client, "select 1").await;
+}
+
+fn check(own: &Own, options: &[&str]) -> i32 {
+    own.run(&[&["check", "--timeout", "60s"], &TABLE[..], options].concat()).code
+}
+
+/// `harms` are the critical alerts that are raised.
+#[track_caller]
+fn expect(own: &Own, name: &str, harms: &[&str]) -> Value {
+    let queue = own.queue(&TABLE);
+    let verdict = &queue["diagnosis"];
+    assert_eq!(verdict["name"], name, "{verdict}");
+    assert_eq!(verdict["level"], if harms.is_empty() { "warning" } else { "critical" }, "{verdict}");
+    assert_eq!(check(own, &[]), if harms.is_empty() { 1 } else { 2 });
+    let alerts = queue["alerts"].as_array().unwrap().iter();
+    let raised = alerts.filter(|alert| alert["level"] == "critical" && alert["since"].is_string());
+    assert_eq!(raised.map(|alert| alert["name"].as_str().unwrap()).collect::<Vec<_>>(), harms);
+    queue
+}
+
+#[tokio::test]
+async fn a_stopped_queue_is_critical_unless_the_users_range_allows_the_wait() {
+    let own = table(&[done("7 min", "1 s"), waiting(3, "mail", "6 min")]).await;
+    let queue = expect(&own, "nothing-starts", &["stopped"]);
+    assert_eq!(queue["problems"].as_array().unwrap().len(), 1);
+    assert_eq!(check(&own, &["--critical", "oldest_ready_job_age=7200"]), 1);
+}
+
+#[tokio::test]
+async fn jobs_behind_a_run_of_the_usual_length_only_warn() {
+    let own = table(&[done("20 min", "30 min"), running("20 min"), waiting(3, "mail", "15 min")]).await;
+    expect(&own, "oldest-ready", &[]);
+}
+
+#[tokio::test]
+async fn ten_overtaken_jobs_are_leftovers_and_eleven_are_very_late() {
+    let own = table(&[waiting(10, "export", "2 days"), done("70 s", "1 s")]).await;
+    expect(&own, "leftovers", &[]);
+    add(&own, &waiting(1, "export", "2 days")).await;
+    expect(&own, "nothing-starts", &["very-late"]);
+}
+
+#[tokio::test]
+async fn any_number_of_very_old_jobs_and_leases_hides_no_outage() {
+    let own = table(&[waiting(40, "export", "90 days"), running("80 days"), done("7 min", "1 s")]).await;
+    let queue = expect(&own, "leftovers", &[]);
+    assert!(queue["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap() > 89.0 * 86_400.0);
+    add(&own, &waiting(1, "mail", "6 min")).await;
+    let queue = expect(&own, "nothing-starts", &["stopped"]);
+    assert_eq!(queue["problems"][1]["name"], "leftovers");
+}
+
+#[tokio::test]
+async fn a_gap_between_workers_is_pending_unless_broken_for_is_set() {
+    let own = Own { db: migrated().await };
+    own.execute("select pgwake.enqueue('mail', '{}')").await;
+    assert_eq!(own.drain("jobs", "true").0.code, 0);
+    own.execute("select pgwake.enqueue('mail', '{}')").await;
+    let config = own.profile("[thresholds]\noldest_ready = '1h'");
+    let options = ["--queue", "jobs", "--config", &config];
+    let queue = own.queue(&options);
+    assert_eq!(queue["diagnosis"]["level"], "ok");
+    assert_eq!(queue["pending"][0]["name"], "no-worker");
+    assert_eq!(queue["problems"], serde_json::json!([]));
+    let check = [&["check", "--timeout", "60s"], &options[..]].concat();
+    assert!(own.ok(&check).starts_with("PGWAKE OK - jobs: no worker alive"));
+    std::fs::write(&config, "[thresholds]\noldest_ready = '1h'\n[alerts]\nbroken_for = '5s'").unwrap();
+    assert_eq!(own.run(&check).code, 2);
+}
