@@ -9,7 +9,7 @@ use super::observation::Followed;
 use super::progress::{Moment, Progress, ProgressWatch};
 use super::shrinking::Shrinking;
 use crate::config::Thresholds;
-use crate::diagnosis::constants::{JUST_NOW_S, MISSING_IDS, WAITS_S};
+use crate::diagnosis::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
 use crate::model::{Lease, Pace, Sample, Trouble};
 
 /// Pauses are forgotten after this time.
@@ -87,6 +87,7 @@ impl PaceWatch {
         self.last_work = self.last_work.max(tallies.worked_after);
         let mut pace = self.with_table(sample);
         self.had_worker |= pace.last_progress.is_some() || self.has_trace_of_worker(sample, tallies);
+        pace.seems_to_move = sample.flow.done.current() >= Some(&HINTED_RATE);
         pace.had_worker = self.had_worker;
         if let Some(first_jobs) = &read.first_jobs {
             // A recorded time is worked out anew from each read, so it may seem to move a little.
@@ -134,6 +135,11 @@ impl PaceWatch {
                 self.pauses.add(pause_s, now.at);
             }
             self.last_progress = Some(now.at);
+        }
+        // A hint ends no outage, and makes no wait usual. It only lets a suspicion come sooner.
+        let lacks_ids = sample.activity.turnover.is_some_and(|turnover| turnover.gone > 0);
+        if progress > Progress::None || lacks_ids {
+            self.pauses.add(0.0, now.at);
             self.moves += if (now.at - before.at).as_seconds_f64() >= FAR_APART_S { 2 } else { 1 };
         }
         let has_unread_change =

@@ -353,6 +353,9 @@ pub struct Pace {
     /// Whether waiting jobs have vanished just now, and it's too early to tell work from a purge.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub may_move: bool,
+    /// Whether ids or counters say that jobs get done. That's only a hint.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub seems_to_move: bool,
     /// Whether anything shows that a worker has ever served this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub had_worker: bool,

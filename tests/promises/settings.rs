@@ -8,7 +8,8 @@ use super::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
-const NOT_IN_THE_EXAMPLE: [&str; 22] = [
+const NOT_IN_THE_EXAMPLE: [&str; 23] = [
+    "alerts.broken_for = '5s'",
     "limits.shop.longest_run = '1h'",
     "limits.shop.oldest_ready = '1h'",
     "limits.shop.on_demand = true",

@@ -47,7 +47,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let ended = done + s.table_rates().map_or(0.0, |table| table.failed);
     let growth = arrived - ended;
-    let moves = done > 0.0 && facts.quiet_s().is_none_or(|quiet| quiet < MOVES_WITHIN_S);
+    let moves = done > 0.0
+        && facts.quiet_s().map_or(s.flow.done.current() != Some(&0.0), |quiet| quiet < MOVES_WITHIN_S);
     let grows = moves
         && !facts.trend.has_shrunk
         && !facts.trend.is_burst

@@ -16,7 +16,7 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: true,
-    folds: Folds::Under(Finding::delays_jobs),
+    folds: Folds::Under(|cause| cause.delays_jobs() || *cause == super::type_waits::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Workers,
 }

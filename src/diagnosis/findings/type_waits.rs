@@ -181,8 +181,15 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
                 || oldest(other) < waited / 2.0)
     };
     let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
-    (waited > patience && !has_run && are_others_done(facts, waited) && next * SKIPPED_TYPE < waited)
-        .then(|| "other types get done".to_owned())
+    if waited <= patience || has_run || next * SKIPPED_TYPE >= waited {
+        return None;
+    }
+    if are_others_done(facts, waited) {
+        return Some("other types get done".to_owned());
+    }
+    let seems_to_move = facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.seems_to_move);
+    let has_worker = facts.worker_sessions().is_some_and(|sessions| sessions.workers > 0);
+    (seems_to_move && has_worker).then(|| "other types probably get done".to_owned())
 }
 
 /// Whether other work goes on, and this type was served just before, too rarely to know its usual wait.
