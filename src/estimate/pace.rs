@@ -129,7 +129,8 @@ impl PaceWatch {
         let progress = self.progress.between(&before, &now, sample, left, &new_runs);
         self.follow_head(&before, left.first_left);
         if progress >= Progress::Restart {
-            let has_started = left.first_left || !new_runs.is_empty();
+            // Jobs that pass the first one by may only have been seen rarely.
+            let has_started = left.first_left || !new_runs.is_empty() && !self.line.is_first_overtaken();
             let pause_s = if has_started { self.pause_s(&before).ceil() } else { 0.0 };
             if pause_s <= limit_s {
                 self.pauses.add(pause_s, now.at);
@@ -138,7 +139,8 @@ impl PaceWatch {
         }
         // A hint ends no outage, and makes no wait usual. It only lets a suspicion come sooner.
         let lacks_ids = sample.activity.turnover.is_some_and(|turnover| turnover.gone > 0);
-        if progress > Progress::None || lacks_ids {
+        let is_plausible = self.last_progress.is_some() || now.oldest_s.is_none();
+        if progress > Progress::None || lacks_ids && is_plausible {
             self.pauses.add(0.0, now.at);
             self.moves += if (now.at - before.at).as_seconds_f64() >= FAR_APART_S { 2 } else { 1 };
         }
