@@ -23,8 +23,6 @@ pub(crate) const WAITS_S: f64 = 3.0;
 pub(crate) const JUST_NOW_S: f64 = 10.0;
 /// This many missing ids are more than a few rollbacks or a restart of the server use up.
 pub(crate) const MISSING_IDS: i64 = 50;
-/// This gap is enough to call a job overtaken. A mistake hides little, because the jobs after the gap still count.
-pub(crate) const GAP_IN_IDS: i64 = 5;
 /// From this many missing ids a second, jobs probably get done. Fewer may be inserts that aren't committed yet.
 pub(crate) const HINTED_RATE: f64 = 0.5;
 /// A later attempt than this may be part of a crash loop. The second is normal after a deploy.

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::observation::FirstJobs;
-use crate::diagnosis::constants::{FORGOTTEN_AFTER, FRESH_ATTEMPTS, GAP_IN_IDS, MOST_LEFTOVERS, WAITS_S};
+use crate::diagnosis::constants::{FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, WAITS_S};
 use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample};
 use crate::queue::FirstJob;
 use crate::text::clean;
@@ -122,7 +122,7 @@ impl LineWatch {
             sample.leases.current().into_iter().flatten().filter_map(|lease| lease.id.parse::<i64>().ok());
         let newest = self.numbers().chain(last_id).chain(newest_run).max();
         let before_gap =
-            newest.zip(sample.counts.open()).map(|(id, open)| id.saturating_sub(open + GAP_IN_IDS));
+            newest.zip(sample.counts.open()).map(|(id, open)| id.saturating_sub(open + MISSING_IDS));
         let served_s = youngest_served_s(sample);
         for known in &mut self.waiting {
             let due = known.job.due;
