@@ -14,7 +14,8 @@ use pgwake::config::Thresholds;
 use pgwake::sampler::{Sampler, Setup};
 
 /// The most bytes that one command or pass may transfer, however large the rows are.
-const LOOK: u64 = 64 * 1024;
+/// A look takes more samples at times, and the smallest of the large values has 2 MB.
+const LOOK: u64 = 256 * 1024;
 
 /// The path of the server's Unix socket.
 fn socket() -> std::path::PathBuf {
