@@ -21,9 +21,11 @@ pub struct WorkReview {
 }
 
 impl WorkReview {
-    pub(crate) const UNKNOWN_RULES: &str = "pgwake can't know the rules in your code, such as an order for each key or jobs that only some workers may take.";
+    pub(crate) const UNKNOWN_RULES: &str = "pgwake can't know the rules in your code, such as an order for each \
+        key or jobs that only some workers may take.";
     /// In place of a review, for pgwake's own tables.
-    pub(crate) const OF_OWN_QUEUE: &str = "It takes due jobs and expired leases, earliest first, and writes their lease and result. A command gets the payload on \
+    pub(crate) const OF_OWN_QUEUE: &str = "It takes due jobs and expired leases, earliest first, and writes their \
+        lease and result. A command gets the payload on \
          standard input.";
 
     /// Each with its label.

@@ -44,7 +44,8 @@ impl Facts<'_> {
         let by_now = is_shrinking(now.done?, now.arrived?)?;
         let by_longer =
             longer.done.zip(longer.arrived).and_then(|(done, arrived)| is_shrinking(done, arrived));
-        Some(*ready.current()? as f64 / by_longer.filter(|_| self.trend.is_long).unwrap_or(by_now))
+        let rate = if self.trend.is_long { by_longer.unwrap_or(by_now) } else { by_now };
+        Some(*ready.current()? as f64 / rate)
     }
 }
 

@@ -277,8 +277,11 @@ fn clocks_among<'a>(
     time: &ServerTime,
 ) -> Clocks {
     let clock = |name: &str| {
-        let (kind, said) = (shape.column(name)?.kind, layout.times.get(name));
-        let said = said.or(layout.zone.as_ref().filter(|_| kind == Kind::Timestamp));
+        let kind = shape.column(name)?.kind;
+        let mut said = layout.times.get(name);
+        if kind == Kind::Timestamp {
+            said = said.or(layout.zone.as_ref());
+        }
         let clock = match (kind, said.map(|text| Clock::parse(text, &time.zone))) {
             (Kind::Timestamptz | Kind::Date, _) => Clock::Native,
             (Kind::Timestamp, None) if time.offset == 0.0 => Clock::Native,
