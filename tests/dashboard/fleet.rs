@@ -111,6 +111,7 @@ async fn an_owner_is_trusted_when_its_row_is_opened() {
 
 #[test]
 fn the_demo_has_a_dozen_databases_and_two_of_them_are_in_trouble() {
+    crate::support::turns::wait_for_turn();
     let mut screen = Screen::start(&["demo", "--fleet"], &[], SIZE);
     wait_for_row(&screen, &["24 queues in 12 databases"]);
     wait_for_row(&screen, &["billing_eu / jobs", "no worker alive"]);

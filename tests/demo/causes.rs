@@ -18,7 +18,7 @@ use tokio_postgres::Client;
 use super::light::{self, Running};
 use crate::program::run;
 use crate::support::figures::{is_benchmark, report_skipped, report_time};
-use crate::support::queue::{ask, conninfo, number, run as sql};
+use crate::support::queue::{ask, conninfo, migrated, number, run as sql};
 use crate::support::{DEADLINE, backend_pid, connect, library, wait_until};
 
 /// Settings under which causes show within seconds, and a busy machine is no cause of its own.
@@ -201,18 +201,11 @@ async fn every_worker_was_killed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_worker_has_ever_run() {
-    let (demo, mut queue) = Watched::demo().await;
-    let client = queue.client().await;
-    kill_workers(&demo, &client).await;
-    let forget = "delete from pgwake.workers; update pgwake.jobs set status = 'ready', locked_by = null,
-                  locked_until = null, lease_token = null where status = 'running'";
-    client.batch_execute(forget).await.unwrap();
-    // Jobs that have just ended would show a command that workers exist.
-    sql(&client, "delete from pgwake.jobs where status <> 'ready' or attempts > 0").await;
-    // Producers keep adding jobs. A dashboard that starts later must see the problem in its first sample.
+    let db = migrated().await;
+    let client = db.connect().await;
+    sql(&client, "select pgwake.enqueue('mail', '{}') from generate_series(1, 20)").await;
     until_jobs_wait(&client).await;
-    queue = Watched::start(&queue.conninfo).await;
-    queue.names("no-worker", CRITICAL).await;
+    Watched::start(db.conninfo()).await.names("no-worker", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,7 +11,7 @@ use tokio_postgres::Client;
 use crate::program;
 use crate::support::figures::sized;
 use crate::support::queue::{number, run};
-use crate::support::{DEADLINE, in_memory, wait_until};
+use crate::support::{DEADLINE, in_memory, turns, wait_until};
 
 /// With more demos at once, their workers fall behind on a busy machine.
 static TURNS: Semaphore = Semaphore::const_new(5);
@@ -25,6 +25,7 @@ pub fn server() -> Options {
         server.stop_only(Halt::Fast).unwrap();
         server
     });
+    turns::wait_for_turn();
     Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
 }
 

@@ -40,11 +40,15 @@ pub fn succeed(db: &Db, command: &str) -> String {
     ran.out
 }
 
-/// Calls `each` for all inputs at once, because a command mostly waits for its samples.
+/// Calls `each` for a few inputs at once, because a command mostly waits for its samples.
 pub fn side_by_side<I: Sync, O: Send>(inputs: &[I], each: impl Fn(&I) -> O + Sync) -> Vec<O> {
+    const THREADS: usize = 4;
     thread::scope(|scope| {
-        let threads: Vec<_> = inputs.iter().map(|input| scope.spawn(|| each(input))).collect();
-        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        let mut threads = Vec::new();
+        for part in inputs.chunks(inputs.len().div_ceil(THREADS)) {
+            threads.push(scope.spawn(|| part.iter().map(&each).collect::<Vec<O>>()));
+        }
+        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
     })
 }
 

@@ -16,6 +16,7 @@ pub mod processes;
 pub mod proxy;
 pub mod queue;
 pub mod standby;
+pub mod turns;
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -27,7 +28,7 @@ use pgwake::demo::{Halt, Options, Server};
 use tokio_postgres::{Client, NoTls};
 
 /// Long enough for two busy cores. A passing test never waits this long.
-pub const DEADLINE: Duration = Duration::from_secs(60);
+pub const DEADLINE: Duration = Duration::from_secs(120);
 
 /// What the tests of one folder share. Some findings are about a whole server, so folders must not see each other.
 #[derive(Default)]
@@ -39,6 +40,7 @@ struct Shared {
 /// Call it on the test's own thread, whose name begins with the folder.
 fn shared() -> &'static Shared {
     static FOLDERS: Mutex<BTreeMap<String, &Shared>> = Mutex::new(BTreeMap::new());
+    turns::wait_for_turn();
     let thread = std::thread::current();
     let folder = thread.name().and_then(|name| name.split("::").next()).unwrap_or_default();
     FOLDERS.lock().unwrap().entry(folder.to_owned()).or_insert_with(|| Box::leak(Box::default()))
@@ -57,6 +59,7 @@ pub fn server() -> &'static Server {
 /// Options for a server that starts from a copy of a cluster. Creating a cluster takes ten times as long.
 pub fn copied() -> Options {
     static CLUSTER: LazyLock<Server> = LazyLock::new(|| stopped_cluster(&PASSWORD));
+    turns::wait_for_turn();
     Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
 }
 
@@ -66,6 +69,7 @@ pub fn in_memory() -> Options {
     const PLENTY: u64 = 6 << 30;
     static HAS_ROOM: LazyLock<bool> =
         LazyLock::new(|| rustix::fs::statvfs(FOLDER).is_ok_and(|it| it.f_bavail * it.f_frsize >= PLENTY));
+    turns::wait_for_turn();
     Options { parent: HAS_ROOM.then(|| FOLDER.into()), ..Options::default() }
 }
 
