@@ -78,6 +78,23 @@ tests:
             exp_annotations:
               summary: "jobs: stopped"
               runbook: pgwake runbook stopped
+  - name: a harm that outlasts its cause doesn't page again
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="mail", alert="no-worker", level="critical"}
+        values: "1 1 0 0 0"
+      - series: pgwake_alert_firing{queue="mail", alert="very-late", level="critical"}
+        values: "0 1 1 1 0"
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: PgwakeCritical
+        exp_alerts:
+          - exp_labels: { severity: critical, level: critical, queue: mail, alert: no-worker }
+            exp_annotations:
+              summary: "mail: no-worker"
+              runbook: pgwake runbook no-worker
+      - eval_time: 4m
+        alertname: PgwakeCritical
   - name: an exporter that is gone
     interval: 1m
     input_series:

@@ -19,11 +19,14 @@ groups:
       # While the database is away, firing alerts disappear from the metrics. Keep them for five minutes, until
       # PgwakeDown fires. An alert that pgwake reports as over ends at once.
       - alert: PgwakeCritical
-        # A queue's harm pages only if its cause doesn't.
+        # A queue pages once. The page has the name of its first critical alert, and lasts until none is left.
         expr: >-
-          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late"}[5m]) == 1
+          (max without (alertname, alertstate, severity) (ALERTS{alertname="PgwakeCritical"})
+          and ignoring (alert) last_over_time(pgwake_alert_firing{level="critical"}[5m]) == 1)
+          or ignoring (alert) last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[5m]) == 1
           or ignoring (alert) last_over_time(pgwake_alert_firing{alert="stopped"}[5m]) == 1
           or ignoring (alert) last_over_time(pgwake_alert_firing{alert="very-late"}[5m]) == 1
+          or ignoring (alert) last_over_time(pgwake_alert_firing{alert="broken"}[5m]) == 1
         labels:
           severity: critical
         annotations:

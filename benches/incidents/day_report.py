@@ -1,55 +1,88 @@
-"""Counts alarms, flapping and the minutes of UNKNOWN in a healthy day."""
+"""Counts the false alarms of a healthy day, and times the alarm for the fault at its end."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
+from figures import AGE
 from judge import Grade, Run
-from statements import View
+from statements import Statement, View
 
-#: A level flaps if it's back within this many seconds. For `check`, that's the next run but one.
-FLAPS_WITHIN = 130
 DAY_VIEWS = (View.WATCHER, View.CHECK, View.METRICS)
+#: The alert that people write by hand pages if the oldest due job has waited this many seconds.
+BY_HAND = 300
+#: Seconds within which a stoppage must be critical.
+PAGES_WITHIN = 360
 
 
 @dataclass(frozen=True)
 class Tally:
     #: Stretches of false alarms.
-    alarms: int
-    #: How often a level other than OK came back soon after it had ended.
-    flaps: int
+    false_criticals: int
+    false_warnings: int
     unknown_minutes: float
-    minutes: float
+    #: Seconds from the fault to the first alarm, and to the first critical one.
+    alarm_after: float | None
+    page_after: float | None
+    #: How often the level fell while the fault lasted.
+    early_ends: int
 
 
-def tally(run: Run, view: View) -> Tally:
-    timeline = run.timelines[view]
-    alarms = 0
-    for grade, _ in groupby(timeline, lambda said: run.grade_statement(view, said)):
+def by_hand(run: Run) -> list[Statement]:
+    """It goes by the age that the watcher read."""
+    timeline = []
+    for said in run.timelines[View.WATCHER]:
+        if AGE in said.figures or "ready" in said.figures:
+            is_late = AGE in said.figures and said.figures[AGE].value > BY_HAND
+            timeline.append(replace(said, level="critical" if is_late else "ok", names=()))
+    return timeline
+
+
+def rank(said: Statement) -> int:
+    return {"critical": 2, "warning": 1}.get(said.level, 0)
+
+
+def tally(run: Run, timeline: Sequence[Statement]) -> Tally:
+    fault_at = run.fault_at or float("inf")
+    before = [said for said in timeline if said.at < fault_at]
+    during = timeline[len(before) :]
+    false_ranks = []
+    for grade, stretch in groupby(before, run.grade_while_healthy):
         if grade is Grade.WRONG:
-            alarms += 1
-    flaps = 0
-    unknown_seconds = 0.0
-    last_seen: dict[str, float] = {}
-    for said, following in pairwise(timeline):
-        last_seen[said.level] = said.at
-        if said.level == "unknown":
-            unknown_seconds += following.at - said.at
-        if following.level in (said.level, "ok", "pending") or following.level not in last_seen:
-            continue
-        if following.at - last_seen[following.level] <= FLAPS_WITHIN:
-            flaps += 1
-    minutes = (timeline[-1].at - timeline[0].at) / 60 if timeline else 0
-    return Tally(alarms, flaps, unknown_seconds / 60, minutes)
+            false_ranks.append(max(map(rank, stretch)))
+    unknown = [after.at - said.at for said, after in pairwise(before) if said.level == "unknown"]
+    return Tally(
+        false_criticals=false_ranks.count(2),
+        false_warnings=false_ranks.count(1),
+        unknown_minutes=sum(unknown) / 60,
+        alarm_after=next((said.at - fault_at for said in during if said.is_alarm), None),
+        page_after=next((said.at - fault_at for said in during if said.level == "critical"), None),
+        early_ends=sum(rank(after) < rank(said) for said, after in pairwise(during)),
+    )
+
+
+def misses_its_fault(run: Run) -> bool:
+    for view in DAY_VIEWS:
+        counts = tally(run, run.timelines[view])
+        if counts.early_ends or counts.page_after is None or counts.page_after > PAGES_WITHIN:
+            return True
+    return False
+
+
+def seconds(value: float | None) -> str:
+    return "never" if value is None else f"{value:.0f} s"
 
 
 def day_rows(runs: Sequence[Run]) -> list[list[str]]:
-    rows = [["healthy day", "minutes", *DAY_VIEWS]]
+    heads = ["false criticals", "false warnings", "minutes unknown or waiting", "alarm", "critical", "early ends"]
+    rows = [["healthy day, then a fault", "view", *heads]]
     for run in runs:
-        minutes = f"{tally(run, View.WATCHER).minutes:.0f}"
-        row = [run.scenario.library.name, f"{minutes}, {Grade.BROKEN}" if run.error else minutes]
-        for view in DAY_VIEWS:
-            counts = tally(run, view)
-            row.append(f"{counts.alarms} / {counts.flaps} / {counts.unknown_minutes:.1f}")
-        rows.append(row)
+        name = f"{run.scenario.library.name}: {Grade.BROKEN if run.error else run.culprit}"
+        timelines = {str(view): run.timelines[view] for view in DAY_VIEWS} | {"by hand": by_hand(run)}
+        for view, timeline in timelines.items():
+            counts = tally(run, timeline)
+            healthy = [str(counts.false_criticals), str(counts.false_warnings), f"{counts.unknown_minutes:.1f}"]
+            fault = [seconds(counts.alarm_after), seconds(counts.page_after), str(counts.early_ends)]
+            rows.append([name, view, *healthy, *fault])
+            name = ""
     return rows

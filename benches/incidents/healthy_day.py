@@ -1,7 +1,8 @@
-"""A long run with everything that happens on an ordinary day. A real `check` runs 1,440 times a day."""
+"""A long run with production's traffic and the events of an ordinary day, and then one fault."""
 
 import json
 import os
+import random
 import signal
 import time
 from collections.abc import Callable
@@ -11,13 +12,20 @@ from dataclasses import replace
 from libraries import NAMED, PG_BOSS, PGWAKE
 from scenario import healthy
 from stage import Stage
-from workload import Job, Worker
+from workload import HANGING_JOB, Job, Worker
 
-DAY_LIBRARIES = ("pgwake", "graphile-worker", "pg-boss", "procrastinate", "laravel", "own-status")
-FAILURE_SHARE = 0.05
-MAIL = Job(fail=FAILURE_SHARE)
-MAIN_WORKER = Worker(kinds=("mail", "report"), names_kinds=True)
-TIMED_WORKER = Worker(kinds=("invoice",), names_kinds=True)
+#: Where a library has queues beside types, the part before the underscore is the queue.
+KINDS = ("mail", *(f"mail_{rank}" for rank in range(2, 20)))
+WEIGHTS = [1 / rank**1.5 for rank in range(1, len(KINDS) + 1)]
+WEBHOOK = KINDS[1]
+#: This share of the webhooks goes to a customer for whom they always fail.
+BAD_CUSTOMER = 0.05
+#: The twentieth type has a queue of its own, and this share of the jobs.
+SPARSE_SHARE = 1 / 240
+MAIL = Job(fail=0.01)
+MAIN_WORKER = Worker(kinds=(*KINDS, "report"), names_kinds=True)
+#: Seconds for which the fault lasts.
+FAULT_LASTS = 450
 #: Seconds from one event to the next.
 GAP = 100
 
@@ -28,6 +36,12 @@ def rolling_restart(stage: Stage) -> None:
     stage.wait(1)
     old.stop()
     stage.workers[0] = new
+
+
+def deploy(stage: Stage) -> None:
+    stage.workers[0].stop()
+    stage.wait(20)
+    stage.workers[0] = stage.start_worker(MAIN_WORKER)
 
 
 def burst(stage: Stage) -> None:
@@ -73,33 +87,77 @@ EVENTS: tuple[Callable[[Stage], None], ...] = (
     burst,
     rolling_restart,
     long_job,
-    burst,
+    deploy,
     pause,
-    rolling_restart,
+    deploy,
     read_times_out,
 )
 
 
-@healthy([NAMED[name] for name in DAY_LIBRARIES], most_waiting=100, is_day=True)
+def workers_stop(stage: Stage) -> None:
+    stage.workers[0].stop()
+
+
+def workers_are_killed(stage: Stage) -> None:
+    stage.workers[0].kill()
+
+
+def workers_freeze(stage: Stage) -> None:
+    stage.workers[0].freeze()
+
+
+def all_slots_hang(stage: Stage) -> None:
+    stage.add(HANGING_JOB, MAIN_WORKER.concurrency)
+
+
+def one_type_fails(stage: Stage) -> None:
+    """`random_job` sees to that."""
+
+
+FAULTS: dict[str, Callable[[Stage], None]] = {
+    "pgwake": workers_freeze,
+    "graphile-worker": workers_stop,
+    "pg-boss": workers_are_killed,
+    "procrastinate": all_slots_hang,
+    "laravel": workers_stop,
+    "oban": one_type_fails,
+}
+
+
+def random_job(dice: random.Random, do_webhooks_fail: bool) -> Job:
+    kind = "report" if dice.random() < SPARSE_SHARE else dice.choices(KINDS, WEIGHTS)[0]
+    job = replace(MAIL, kind=kind, ms=int(min(200 * dice.lognormvariate(0, 1.5), 25_000)))
+    if kind == WEBHOOK and (do_webhooks_fail or dice.random() < BAD_CUSTOMER):
+        return replace(job, fail=1)
+    return job
+
+
+@healthy([NAMED[name] for name in FAULTS], is_day=True)
 def healthy_day(stage: Stage) -> None:
-    """One mail arrives each second, and one attempt in twenty fails. Every 40 s, a timer starts a worker
-    for the invoices. Every 100 s comes a burst, a rolling restart, a long job, a pause or a read that
-    times out. `check` runs once a minute.
+    """A job a second arrives at random, of 20 types, and runs have a long tail. One customer's webhooks always
+    fail. Every 100 s comes a burst, a deploy, a rolling restart, a long job, a pause or a read that times out.
+    `check` runs twice a minute. The day ends with a fault.
     """
+    dice = random.Random(stage.library.name)
+    fault = FAULTS[stage.library.name]
 
-    def run_timed_worker() -> None:
-        worker = stage.start_worker(TIMED_WORKER)
-        stage.wait(10)
-        worker.stop()
+    def arrive() -> None:
+        if dice.random() < 0.1:
+            stage.add(random_job(dice, fault is one_type_fails and stage.fault_at is not None))
 
-    stage.begin(MAIN_WORKER, [MAIL])
-    stage.every(10, lambda: stage.add(replace(MAIL, kind="invoice")))
-    stage.every(40, run_timed_worker)
+    stage.begin(MAIN_WORKER, [])
+    stage.every(0.1, arrive)
     stage.watch(0)
     assert stage.watcher
-    stage.every(60, stage.watcher.check)
+    stage.every(30, stage.watcher.check)
     start = time.monotonic()
     for turn in range(1, int(stage.day_seconds // GAP)):
         stage.wait(start + turn * GAP - time.monotonic())
         EVENTS[(turn - 1) % len(EVENTS)](stage)
     stage.wait(start + stage.day_seconds - time.monotonic())
+    stage.ensure_workers_keep_up(100)
+    stage.culprit = fault.__name__.replace("_", " ")
+    stage.begin_fault()
+    fault(stage)
+    stage.wait(FAULT_LASTS)
+    stage.ensure_producer_lives()

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import groupby
 
-from figures import UntrueFigure
+from figures import AGE, UntrueFigure
 from scenario import Scenario, is_among
 from stage import Excuse
 from statements import Statement, View
@@ -17,6 +17,8 @@ STANDS = 4
 LAG = 3
 #: A healthy workload is vague if a larger share of its statements is "unknown".
 MOST_UNKNOWN = 0.25
+#: pgwake's default limit for a wait, in seconds. Its alert ends within the same time.
+LATE = 60
 
 
 class Grade(StrEnum):
@@ -60,9 +62,15 @@ class Run:
     def lacked_workers(self, at: float) -> bool:
         return any(said.workers == 0 for said in self.timelines[View.WATCHER] if at - LAG <= said.at <= at)
 
+    def had_late_job(self, at: float) -> bool:
+        recent = [said for said in self.timelines[View.WATCHER] if at - LATE <= said.at <= at + LAG]
+        return any(AGE in said.figures and said.figures[AGE].value > LATE for said in recent)
+
     def grade_while_healthy(self, said: Statement) -> Grade:
         if not said.is_alarm:
             return Grade.VAGUE if said.level == "unknown" else Grade.RIGHT
+        if self.scenario.is_day and said.level == "warning" and self.had_late_job(said.at):
+            return Grade.RIGHT
         names: tuple[str | None, ...] = said.names or (None,)
         return Grade.RIGHT if all(self.is_excused(said, name) for name in names) else Grade.WRONG
 
@@ -76,6 +84,8 @@ class Run:
 
     def grade_statement(self, view: View, said: Statement) -> Grade:
         truth = self.scenario.truth
+        if self.scenario.is_day and self.fault_at is not None and said.at >= self.fault_at:
+            return Grade.RIGHT if said.level == "critical" else Grade.SILENT
         if truth is None or self.fault_at is None or said.at < self.fault_at:
             return self.grade_while_healthy(said)
         if said.pending and not said.is_alarm:
@@ -104,6 +114,8 @@ class Run:
 
     def named_at(self, view: View) -> float | None:
         """The start of the first right answer that stood."""
+        if self.scenario.is_day:
+            return None
         for grade, stretch in groupby(self.during_fault(view), lambda said: self.grade_statement(view, said)):
             times = [said.at for said in stretch]
             if grade is Grade.RIGHT and (view is View.CHECK or times[-1] - times[0] >= STANDS):
@@ -121,6 +133,8 @@ class Run:
         return any(self.grade_statement(view, said) is Grade.WRONG for said in self.timelines[view])
 
     def grade(self, view: View) -> Grade:
+        if self.scenario.is_day and view is View.LATECOMER:
+            return Grade.NO_TRACE
         if self.error or not self.timelines[view]:
             return Grade.BROKEN
         grades = [self.grade_statement(view, said) for said in self.timelines[view]]
@@ -155,6 +169,8 @@ class Run:
 
     @property
     def is_flawless(self) -> bool:
+        if self.scenario.is_day:
+            return False
         for view in View:
             if self.grade(view) is not Grade.NO_TRACE and not self.is_in_time(view):
                 return False

@@ -42,7 +42,7 @@ def parse_options() -> Options:
         metavar="N",
         help=f"runs side by side, beside the healthy day [{jobs}]",
     )
-    add("--day", type=float, default=60, metavar="MINUTES", help="how long the healthy day lasts [60]")
+    add("--day", type=float, default=30, metavar="MINUTES", help="how long the healthy day lasts [30]")
     add("--markdown", metavar="FILE", help="write the table for a results page; - is standard output")
     add("--record", type=Path, metavar="DIR", help="keep each run's timeline and logs here")
     add("--dashboard", action="store_true", help="with --record, also record a dashboard for `pgwake replay`")

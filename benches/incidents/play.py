@@ -61,6 +61,8 @@ def observe(stage: Stage, run: Run) -> None:
         run.culprit = stage.culprit
         run.excuses = stage.excuses
     assert stage.watcher
+    if run.scenario.is_day:
+        return
     if run.scenario.truth:
         # From here on, a plain OK is a false green.
         stage.wait(run.told_at + GOAL - time.monotonic())

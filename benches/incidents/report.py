@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from statistics import median
 
-from day_report import day_rows
+from day_report import day_rows, misses_its_fault
 from judge import GOAL, Grade, Run
 from scenario import Scenario
 from statements import View
@@ -122,6 +122,7 @@ class Scorecard:
             none_of("no false alarm", healthy, has_untrue_finding),
             none_of('no lasting "unknown" in a healthy workload', healthy, is_vague),
             none_of("no false alarm in the healthy day", self.days, has_untrue_finding),
+            none_of("no late or broken-off page for its fault", self.days, misses_its_fault),
             share_of(
                 f"the watcher names {NAMED_SHARE:.0%} of the faults within {GOAL} s",
                 faults,
@@ -161,7 +162,7 @@ class Scorecard:
         lines += table(grade_rows("faults", self.faults))
         lines += table(grade_rows("healthy workloads", self.healthy))
         if self.days:
-            lines += ["False alarms / flaps / minutes of UNKNOWN:", "", *table(day_rows(self.days))]
+            lines += table(day_rows(self.days))
         letters = ", ".join(f"`{letter}` {grade}" for grade, letter in LETTERS.items())
         lines += [
             f"A cell has a letter for each of {', '.join(View)}:",

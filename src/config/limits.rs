@@ -1,11 +1,12 @@
 //! `[limits.QUEUE]` and `[limits.QUEUE.TYPE]` of the configuration file.
 
 use super::reader::{Mistake, Section};
-use super::validate::{switch, time, zone};
+use super::validate::{switch, time, words, zone};
 use crate::model::Limits;
 use crate::text::did_you_mean;
 
-const KEYS: [&str; 5] = ["oldest_ready", "longest_run", "on_demand", "rescue_after", "zone"];
+const KEYS: [&str; 7] =
+    ["oldest_ready", "expect_every", "ignore", "longest_run", "on_demand", "rescue_after", "zone"];
 
 /// There are no such limits by default, so the example shows some as a comment.
 pub(super) const EXAMPLE: &str = r#"
@@ -20,6 +21,8 @@ pub(super) const EXAMPLE: &str = r#"
 # [limits.oban."reports/App.Monthly"]
 # oldest_ready = "1h"
 # longest_run = "90m"
+# expect_every = "26h"     # warns if no such job has succeeded for this long
+# ignore = ["job-repeats"] # these findings stay visible, but set no level
 "#;
 
 pub(super) fn read(section: &Section) -> Result<Vec<Limits>, Mistake> {
@@ -52,6 +55,16 @@ fn read_table(queue: &str, job_type: Option<&String>, section: &Section) -> Resu
         match key {
             "oldest_ready" => limits.oldest_ready_s = seconds()?,
             "longest_run" => limits.longest_run_s = seconds()?,
+            "expect_every" => {
+                limits.expect_every_s =
+                    Some(time(&entry.value, "1s", "9600h").map_err(wrong)?.as_secs_f64())
+            }
+            "ignore" => {
+                limits.ignore = words(&entry.value).map_err(wrong)?;
+                for name in &limits.ignore {
+                    super::ignore::check(name, job_type.is_some()).map_err(wrong)?;
+                }
+            }
             "on_demand" => limits.on_demand = Some(switch(&entry.value).map_err(wrong)?),
             "rescue_after" | "zone" if job_type.is_some() || queue.contains(':') => {
                 let library = queue.split(':').next().unwrap_or(queue);

@@ -2,6 +2,7 @@
 
 mod file;
 mod file_permissions;
+pub(crate) mod ignore;
 mod key_names;
 mod keymap;
 #[doc(hidden)]

@@ -9,7 +9,7 @@ use toml::Value;
 use super::settings::HandlerKind;
 use crate::text::{clean, parse_keep, parse_time};
 
-type Checked<T> = Result<T, String>;
+pub(super) type Checked<T> = Result<T, String>;
 
 pub(super) fn switch(value: &Value) -> Checked<bool> {
     match value {

@@ -12,6 +12,8 @@ pub(crate) const VERY_LATE: f64 = 10.0;
 pub(crate) const WORKED_OFF_WITHIN_S: f64 = 3600.0;
 /// Up to this many overtaken jobs are leftovers. More of them are a type that starves.
 pub(crate) const MOST_LEFTOVERS: usize = 10;
+/// This many missing ids for each late job show that they were overtaken. If rollbacks took them, the next job still pages.
+pub(crate) const OVERTAKING_IDS: i64 = 5;
 /// Nobody waits for a job or a lease of this age any more.
 pub(crate) const FORGOTTEN_AFTER: TimeDelta = TimeDelta::days(7);
 
@@ -61,6 +63,8 @@ pub(crate) const GROWTH_SHARE: f64 = 0.1;
 pub(crate) const GROWTH_JOBS: f64 = 5.0;
 /// Fewer ready jobs are no backlog, whatever the rates say.
 pub(crate) const SMALLEST_BACKLOG: u64 = 10;
+/// This many ready jobs are a backlog, however young they are.
+pub(crate) const LARGE_BACKLOG: u64 = 100;
 /// If no job has started or ended for this many seconds, the problem is another one.
 pub(crate) const MOVES_WITHIN_S: f64 = 6.0;
 /// Arrival and completion rates that differ by less than this share count as equal.
@@ -93,15 +97,33 @@ pub(crate) const WITHOUT_PAST_S: f64 = 3600.0;
 
 // Failures
 
-/// Fewer failed jobs than this may be a coincidence.
-pub(crate) const FAILED_JOBS: u64 = 5;
+/// The share of failures is taken among at least this many jobs, so that everyday failures don't reach it by chance.
+pub(crate) const LAST_JOBS: u64 = 20;
+/// From this share, jobs fail. One customer's bad endpoint stays below it.
+pub(crate) const FAILING_SHARE: f64 = 0.6;
+/// From this share, for as long as [`STOPPED_AFTER_S`], work has as good as stopped.
+pub(crate) const BROKEN_SHARE: f64 = 0.9;
+/// An alert ends this far below its share. Among 20 jobs, chance moves a share that much.
+pub(crate) const SHARE_MARGIN: f64 = 0.2;
+/// After this time without a failure, nobody needs to get up any more.
+pub(crate) const BROKEN_IS_OVER_S: f64 = 3600.0;
+/// After this time without a failure, the warning ends, too. The type may no longer be in use.
+pub(crate) const FAILURES_ARE_OLD_S: f64 = 86_400.0;
+/// Fewer failed jobs in a row than this may be a coincidence.
+pub(crate) const FEW_FAILED: u64 = 5;
+/// The same where it isn't known whether successes lie between them.
+pub(crate) const MANY_FAILED: u64 = 10;
+/// Ten failures hardly ever come this many times as quickly as usual by chance.
+pub(crate) const FAR_QUICKER: f64 = 10.0;
+/// Without a past to compare with, ten failures count if they fall within this time.
+pub(crate) const QUICK_FAILURES_S: f64 = 1800.0;
+/// Failures that have kept their pace for this long are usual. Older ones may just have been deleted.
+pub(crate) const PRUNED_AFTER_S: f64 = 43_200.0;
+/// The same where the ids show that many jobs came before the first failed one.
+pub(crate) const SURGE_IS_OLD_S: f64 = 3.0 * FAILURES_ARE_OLD_S;
 /// Seconds without a success before failures count. One bad batch fails at once, and the next one succeeds.
 pub(crate) const FAILS_FOR_S: f64 = 5.0;
-/// This many failures count however quickly they came.
-pub(crate) const MANY_FAILURES: u64 = 200;
-/// Failures in the last minute from which their share counts.
-pub(crate) const SHARE_FROM: u64 = 10;
-/// Seconds after the last failure at which that share is history.
+/// A shorter pause never ends a surge of failures, because the rows are read only every few seconds.
 pub(crate) const OVER_AFTER_S: f64 = 15.0;
 /// Seconds of watching that show whether anything moves at all.
 pub(crate) const MOVES_SHOW_S: f64 = 1.0;

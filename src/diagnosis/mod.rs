@@ -36,3 +36,4 @@ pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 
 /// The earlier name of [`Watch`].
 pub type Tracker = Watch;
+pub(crate) use findings::OF_FAILURES;

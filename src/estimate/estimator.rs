@@ -4,6 +4,7 @@ use std::mem::take;
 
 use super::account::{Balance, Ends, JobCounts, correct_rates, doubt_done_rate};
 use super::idle_waits::IdleWaits;
+use super::last_jobs::LastJobsWatch;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
@@ -11,6 +12,7 @@ use super::pace::{PaceWatch, Tallies};
 use super::rates::WorkerHistory;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
+use super::successes::SuccessWatch;
 use crate::config::Thresholds;
 use crate::model::{Activity, Counters, Reading, Sample, Trouble, Vitals, WorkerRow};
 
@@ -24,6 +26,8 @@ pub(crate) struct Estimator {
     /// From the first round, for the second.
     tallies: Tallies,
     ends: Ends,
+    last_jobs: LastJobsWatch,
+    successes: SuccessWatch,
     runs: RunWatch,
     sessions: SessionWatch,
     /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
@@ -110,7 +114,11 @@ impl Estimator {
             self.runs.add_glimpse(extra.leases, extra.at);
         }
         self.runs.update(sample);
+        let vanished = sample.activity.turnover.map(|turnover| turnover.gone as f64);
         self.ends.update(sample);
+        self.last_jobs.update(sample, read.ended_jobs.as_ref());
+        let ended_jobs = read.ended_jobs.as_ref().and_then(Reading::current);
+        self.successes.update(sample, ended_jobs, self.ends.just_succeeded().or(vanished));
         doubt_done_rate(sample, limits);
         correct_rates(sample, &self.ends);
         doubt_counts(sample, &read.doubtful_states);

@@ -3,7 +3,9 @@
 use chrono::{DateTime, Utc};
 
 use super::observation::FirstJobs;
-use crate::diagnosis::constants::{FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, WAITS_S};
+use crate::diagnosis::constants::{
+    FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, WAITS_S,
+};
 use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample};
 use crate::queue::FirstJob;
 use crate::text::clean;
@@ -121,8 +123,8 @@ impl LineWatch {
         let newest_run =
             sample.leases.current().into_iter().flatten().filter_map(|lease| lease.id.parse::<i64>().ok());
         let newest = self.numbers().chain(last_id).chain(newest_run).max();
-        let before_gap =
-            newest.zip(sample.counts.open()).map(|(id, open)| id.saturating_sub(open + MISSING_IDS));
+        let gap = (OVERTAKING_IDS * self.waiting.len() as i64).min(MISSING_IDS);
+        let before_gap = newest.zip(sample.counts.open()).map(|(id, open)| id.saturating_sub(open + gap));
         let served_s = youngest_served_s(sample);
         for known in &mut self.waiting {
             let due = known.job.due;

@@ -1,10 +1,12 @@
 //! Works out the state of a queue from what the sampler has read, pass after pass. It has no socket and no clock.
 //!
-//! Only this module chooses between sources of evidence. `estimator` has the order of the steps.
+//! `estimator` has the order of the steps. What needs no memory of other passes is in `diagnosis::state`. Only these two choose
+//! between sources of evidence.
 
 mod account;
 mod estimator;
 mod idle_waits;
+mod last_jobs;
 mod leases;
 mod line;
 mod observation;
@@ -15,8 +17,11 @@ mod rates;
 mod runs;
 mod session_watch;
 mod shrinking;
+mod successes;
+mod surge;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use estimator::Estimator;
+pub(crate) use last_jobs::may_show_more;
 pub(crate) use observation::{Counted, ExtraLeases, FirstJobs, Followed};

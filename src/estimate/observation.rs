@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, Utc};
 
 use crate::model::{Activity, Holder, JobState, Lease, LibraryWorker, Reading, Sample, Trouble, Ways};
-use crate::queue::{Connected, FirstJob, FoundJob};
+use crate::queue::{Connected, EndedJobs, FirstJob, FoundJob};
 
 /// The first round.
 pub(crate) struct Counted<'a> {
@@ -34,6 +34,8 @@ pub(crate) struct Followed {
     /// If the sessions were read in this pass.
     pub connected: Option<Connected>,
     pub first_jobs: Option<FirstJobs>,
+    /// If they were read in this pass.
+    pub ended_jobs: Option<Reading<EndedJobs>>,
     /// Whether other queues take their ids from the same sequence.
     pub shares_ids: bool,
     pub extra_leases: Vec<ExtraLeases>,

@@ -88,6 +88,8 @@ impl PaceWatch {
         let mut pace = self.with_table(sample);
         self.had_worker |= pace.last_progress.is_some() || self.has_trace_of_worker(sample, tallies);
         pace.seems_to_move = sample.flow.done.current() >= Some(&HINTED_RATE);
+        pace.lacks_jobs =
+            sample.counts.open().is_some_and(|open| tallies.ever_added > Some(open * 2 + MISSING_IDS));
         pace.had_worker = self.had_worker;
         if let Some(first_jobs) = &read.first_jobs {
             // A recorded time is worked out anew from each read, so it may seem to move a little.

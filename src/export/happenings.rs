@@ -69,17 +69,11 @@ struct Life<'a> {
 }
 
 fn lives(sample: &Sample) -> impl Iterator<Item = Life<'_>> {
-    let now = sample.taken_at;
-    let own = sample.workers.current().into_iter().flatten().map(move |w| Life {
-        name: &w.name,
-        started: Some(w.started_at),
-        ended: (!w.is_alive(now)).then_some(w.seen_at),
-    });
-    own.chain(sample.library_workers.current().into_iter().flatten().map(move |w| Life {
-        name: &w.name,
+    sample.known_workers().map(|w| Life {
+        name: w.name,
         started: w.started_at,
-        ended: (!w.is_alive(now)).then_some(w.seen_at),
-    }))
+        ended: (!w.is_alive).then_some(w.seen_at),
+    })
 }
 
 /// The workers whose heartbeats ended in the last hour, although they're still on record.

@@ -46,8 +46,10 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "channels": properties.map(|f| f.all_channels().collect::<Vec<_>>()),
         "taken_at": s.taken_at,
         "diagnosis": diagnosis(&found),
-        "problems": rows.iter().filter(|row| row.stage != Stage::Pending).map(problem).collect::<Vec<_>>(),
-        "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(problem).collect::<Vec<_>>(),
+        "problems": rows.iter().filter(|row| !matches!(row.stage, Stage::Pending | Stage::Ignored)).map(|row| problem(row, facts)).collect::<Vec<_>>(),
+        "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(|row| problem(row, facts)).collect::<Vec<_>>(),
+        "ignored": rows.iter().filter(|row| row.stage == Stage::Ignored).map(|row| problem(row, facts)).collect::<Vec<_>>(),
+        "last_successes": s.activity.successes.by_type.iter().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
         "pauses": s.pauses.value(),
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
@@ -123,7 +125,7 @@ pub(super) fn diagnosis(found: &Diagnosis) -> Value {
     })
 }
 
-fn problem(row: &Problem) -> Value {
+fn problem(row: &Problem, facts: Facts<'_>) -> Value {
     let summary = &row.summary;
     json!({
         "name": row.finding.name,
@@ -137,6 +139,7 @@ fn problem(row: &Problem) -> Value {
         "since": row.since.map(|since| since.at),
         "since_or_earlier": row.since.map(|since| since.or_earlier),
         "until": row.until,
+        "if_normal": row.quieting(facts).map(|it| it.lines.join("\n")),
         "consequences": row.consequences.iter().map(|it| it.finding.name).collect::<Vec<_>>(),
     })
 }

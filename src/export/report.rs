@@ -151,6 +151,7 @@ impl QueueReport<'_> {
                 let label = match row.stage {
                     Stage::Over => "Left to do",
                     Stage::Pending => "Pending",
+                    Stage::Ignored => "Ignored",
                     _ => "Problem",
                 };
                 write_problem(out, label, row, now);
@@ -174,7 +175,7 @@ impl QueueReport<'_> {
             found.since.zip(self.facts).map(|(since, facts)| since_text(since, facts.sample.taken_at));
         let since = since.map(|since| format!(", {since}")).unwrap_or_default();
         let _ = writeln!(out, "\n**{}** in {}{since}\n", found.headline, quoted(self.name));
-        if self.problems.first().is_none_or(|worst| worst.stage == Stage::Over) {
+        if self.problems.first().is_none_or(|worst| worst.is_quiet()) {
             let _ = writeln!(out, "- Evidence: {}", quoted(&found.detail));
         }
         let Some(facts) = self.facts else { return };

@@ -5,7 +5,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{OtherStates, Reading, Trouble};
+use super::{LastJobs, OtherStates, Reading, Successes, Trouble};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -13,6 +13,11 @@ use super::{OtherStates, Reading, Trouble};
 pub struct Activity {
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub attempts: Reading<Attempts>,
+    /// Unread while no job has failed.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub last_jobs: Reading<LastJobs>,
+    #[serde(skip_serializing_if = "Successes::is_empty")]
+    pub successes: Successes,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub held_back: Reading<HeldBack>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
@@ -70,10 +75,12 @@ pub struct Turnover {
 pub struct SeenEnds {
     pub watched_s: f64,
     pub last_minute: Tally,
+    /// In all of `watched_s`.
+    pub lately: Tally,
     /// Jobs that arrived in the last minute.
     pub arrived: u64,
     pub failing: Option<FailingSpell>,
-    /// The time in which a quarter of all jobs failed for good, while only one of several types had failures.
+    /// Only in older recordings: the time in which one type had all failures.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub one_type_failing: Option<FailingSpell>,
     /// The time in which running jobs piled up and none ended, where a job that failed keeps its lease.
@@ -277,6 +284,8 @@ pub struct Repeater {
     pub attempts: u64,
     /// Runs that ended without a result.
     pub lost_runs: u64,
+    /// Whether it fails with an error, and waits a good while between its attempts.
+    pub backs_off: bool,
     pub error: Option<String>,
 }
 
@@ -359,6 +368,9 @@ pub struct Pace {
     /// Whether anything shows that a worker has ever served this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub had_worker: bool,
+    /// Whether far more jobs were added than are open. That's only a hint.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_jobs: bool,
     /// Jobs per second by which the backlog has been worked off in the last minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shrinks_by: Option<f64>,

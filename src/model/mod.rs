@@ -16,7 +16,9 @@ mod evidence;
 mod fault;
 mod fleet;
 mod intent;
+mod known_worker;
 mod last_hour;
+mod last_jobs;
 mod lease;
 mod lesson;
 mod libpq_keyword;
@@ -56,8 +58,11 @@ pub use fault::*;
 pub use fleet::*;
 #[doc(hidden)]
 pub use intent::*;
+pub(crate) use known_worker::{KnownWorker, WorkerRecord};
 #[doc(hidden)]
 pub use last_hour::*;
+#[doc(hidden)]
+pub use last_jobs::*;
 #[doc(hidden)]
 pub use lease::*;
 #[doc(hidden)]

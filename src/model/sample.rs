@@ -227,13 +227,4 @@ impl Sample {
         let held: u64 = self.holders.value().into_iter().flatten().map(|holder| holder.held).sum();
         self.leases.value().is_none_or(|leases| leases.len() as u64 >= held)
     }
-
-    /// The number of live workers, by the library's heartbeats or else by pgwake's.
-    pub(crate) fn workers_alive(&self) -> Reading<usize> {
-        let at = self.taken_at;
-        if self.library_workers.is_unread() {
-            return self.workers.map(|all| all.iter().filter(|w| w.is_alive(at)).count());
-        }
-        self.library_workers.map(|all| all.iter().filter(|w| w.role.is_none() && w.is_alive(at)).count())
-    }
 }

@@ -77,6 +77,13 @@ impl Ways {
         }
     }
 
+    /// Whether the limits of this type, or of its named queue, ignore a finding.
+    pub(crate) fn ignores_type(&self, finding: &str, job_type: &str) -> bool {
+        self.limits
+            .iter()
+            .any(|own| own.job_type.is_some() && own.covers(Some(job_type)) && own.ignores(finding))
+    }
+
     /// The first value that's set for this type, its named queue or the whole queue.
     pub(crate) fn limit<T>(&self, job_type: Option<&str>, of: fn(&Limits) -> Option<T>) -> Option<T> {
         let fitting = self.limits.iter().filter(|limits| limits.covers(job_type) && of(limits).is_some());
@@ -177,6 +184,11 @@ pub struct Limits {
     pub zone: Option<String>,
     /// Workers start only when there's work, so it's normal that there is none.
     pub on_demand: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expect_every_s: Option<f64>,
+    /// Names of findings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignore: Vec<String>,
 }
 
 impl Limits {
@@ -185,7 +197,11 @@ impl Limits {
         name.strip_prefix(&self.queue).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
     }
 
-    fn covers(&self, job_type: Option<&str>) -> bool {
+    pub(crate) fn ignores(&self, finding: &str) -> bool {
+        self.ignore.iter().any(|name| name == finding)
+    }
+
+    pub(crate) fn covers(&self, job_type: Option<&str>) -> bool {
         let Some(name) = &self.job_type else { return true };
         job_type.is_some_and(|job_type| {
             job_type == name

@@ -31,9 +31,12 @@ pub use discover::{Problem, QueueError};
 pub use faults::*;
 #[doc(hidden)]
 pub use mark::Mark;
+#[cfg(test)]
+pub(crate) use observe::JobEnd;
 pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Connected, Extent, FirstJob, FoundJob, HistoryPoint, HistoryWatch,
-    LeaseSummary, PageTally, Places, Scan, StatePlaces, WorkerPast, read_pasts,
+    ActivityPlan, AuditTrail, Bucket, Connected, EndedJobs, EndsOfType, Extent, FailedIds, FirstJob,
+    FoundJob, HistoryPoint, HistoryWatch, JobResult, LeaseSummary, PageTally, Places, Scan, StatePlaces,
+    WorkerPast, read_pasts,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};

@@ -3,10 +3,12 @@
 use std::collections::HashMap;
 
 use super::Recording;
-use crate::model::{Event, Pace, Sample};
+use crate::model::{Attempts, Event, FailedJobs, JobShare, LastJobs, Outcomes, Pace, Sample, Surge};
 
 /// In older recordings, missed jobs are a problem only while a job has waited this many seconds.
 const WAITS: f64 = 5.0;
+/// There, this many jobs that failed twice stand for a surge of failures.
+const REPEATED: u64 = 5;
 
 impl Recording {
     /// Samples without `clients` count missed jobs against claim success for a minute after their cause has ended.
@@ -16,6 +18,9 @@ impl Recording {
             let Event::Sample(sample) = &mut stamped.event else { continue };
             if sample.clients.is_unread() {
                 forget_missed_jobs(sample);
+            }
+            if sample.activity.last_jobs.is_unread() {
+                add_last_jobs(sample);
             }
             if sample.activity.pace.is_none() {
                 add_pace(sample, &mut paces);
@@ -40,6 +45,52 @@ fn add_pace(sample: &mut Sample, paces: &mut HashMap<String, Pace>) {
         pace.last_progress = pace.last_progress.max(lease.since);
     }
     sample.activity.pace = Some(pace.clone());
+}
+
+/// Such a sample counts attempts, and only those of the last minutes.
+fn add_last_jobs(sample: &mut Sample) {
+    let activity = &mut sample.activity;
+    if activity
+        .attempts
+        .current()
+        .is_none_or(|it| it.all.last_minute.failed + it.all.streak + it.all.retrying_again == 0)
+    {
+        return;
+    }
+    activity.last_jobs = activity.attempts.map(|attempts| LastJobs {
+        all: failed_jobs(&attempts.all, attempts),
+        types: attempts
+            .types
+            .iter()
+            .map(|of| (of.job_type.clone(), failed_jobs(&of.outcomes, attempts)))
+            .collect(),
+        has_failed_jobs: false,
+    });
+    if let Some(seen) = &mut activity.seen_ends {
+        seen.failing = seen.failing.or(seen.one_type_failing);
+    }
+}
+
+fn failed_jobs(of: &Outcomes, attempts: &Attempts) -> FailedJobs {
+    let in_a_row = JobShare { jobs: of.streak, failed: of.streak, since_s: of.streak_s.unwrap_or(0.0) };
+    let minute = JobShare {
+        jobs: of.last_minute.failed + of.last_minute.succeeded,
+        failed: of.last_minute.failed,
+        since_s: 60.0,
+    };
+    let mut failed = FailedJobs { has_success: of.last_success_s.is_some(), ..FailedJobs::default() };
+    if attempts.has_successes {
+        failed.in_a_row = in_a_row;
+        failed.recent = if in_a_row.failed * 2 >= minute.failed { in_a_row } else { minute };
+    } else if of.retrying_again >= REPEATED && of.retrying_again * 3 >= of.retrying * 2 {
+        failed.surge = Some(Surge {
+            jobs: of.retrying_again,
+            since_s: in_a_row.since_s,
+            stands_out: true,
+            ..Surge::default()
+        });
+    }
+    failed
 }
 
 fn forget_missed_jobs(sample: &mut Sample) {

@@ -11,12 +11,13 @@ use tokio::join;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
 use super::glimpses::{self, Glimpses};
+use super::last_jobs::{Known, LastJobsReader};
 use super::{server_figures, standby};
 use crate::config::Sampling;
 use crate::estimate::{ExtraLeases, Followed};
 use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble, WorkerSessions};
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Connected, Queue};
+use crate::queue::{ActivityPlan, Connected, EndedJobs, Queue};
 
 /// How often the activity is read, unless that would use more than 1/[`SHARE`] of the server's time.
 const EVERY: Duration = Duration::from_secs(3);
@@ -45,7 +46,9 @@ struct Watch {
     still: Option<(StillCounts, Instant)>,
     glimpses: Glimpses,
     first_jobs: FirstJobsReader,
-    /// These two are for the next sample.
+    last_jobs: LastJobsReader,
+    /// These three are for the next sample.
+    ended_jobs: Option<Reading<EndedJobs>>,
     extra_leases: Vec<ExtraLeases>,
     connected: Option<Connected>,
 }
@@ -62,6 +65,13 @@ pub(super) struct Context<'a> {
     pub is_one_of_many: bool,
     /// Whether no screen shows these queues. Those in which nothing moves are then read rarely.
     pub is_unseen: bool,
+}
+
+impl Context<'_> {
+    fn skips(&self, sample: &Sample) -> bool {
+        let is_expected = |own: &Limits| own.expect_every_s.is_some() && own.is_for_queue(&sample.queue);
+        self.is_one_of_many && is_calm(sample) && !self.limits.iter().any(is_expected)
+    }
 }
 
 #[derive(Default)]
@@ -111,9 +121,7 @@ impl ActivityWatch {
         }
         let is_due = |watch: &Watch, sample: &Sample| {
             let rests = context.is_unseen && watch.still.is_some_and(|(_, at)| now - at < AT_LEAST_EVERY);
-            watch.read_again_at.is_none_or(|at| at <= now)
-                && !rests
-                && !(context.is_one_of_many && is_calm(sample))
+            watch.read_again_at.is_none_or(|at| at <= now) && !rests && !context.skips(sample)
         };
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
@@ -154,7 +162,7 @@ impl Watch {
         ways.limits = context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
         let mut reader = std::mem::take(&mut self.first_jobs);
         let first_jobs = async {
-            if why_not_now(sample).is_some() || context.is_one_of_many && is_calm(sample) {
+            if why_not_now(sample).is_some() || context.skips(sample) {
                 return None;
             }
             let ids = context.histories.get(queue.name())?.estimator.followed_ids();
@@ -165,8 +173,9 @@ impl Watch {
                 self.last = self.read(context, queue, sample).await;
                 let is_read = self.last.attempts.is_current() || self.last.attempts.is_unread();
                 self.still = still_counts(queue, sample).filter(|_| is_read).zip(Some(Instant::now()));
-            } else if context.is_one_of_many && is_calm(sample) {
+            } else if context.skips(sample) {
                 self.last = Activity::default();
+                self.ended_jobs = Some(Reading::default());
             }
         };
         let (first_jobs, (), workers, elsewhere) = join!(
@@ -186,6 +195,7 @@ impl Watch {
             },
             library_workers: optional(workers, sample.taken_at),
             connected: self.connected.take(),
+            ended_jobs: self.ended_jobs.take(),
             extra_leases: std::mem::take(&mut self.extra_leases),
             doubtful_states: queue.doubtful_states().to_vec(),
             elsewhere: match elsewhere.map_err(|e| e.trouble()) {
@@ -205,6 +215,11 @@ impl Watch {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
         };
+        if let Err(why) = &plan
+            && self.last_jobs.interrupt()
+        {
+            self.ended_jobs = Some(Reading::unknown(why.clone()));
+        }
         let plan = match plan {
             Ok(plan) => plan,
             // Other sessions can be read, however slow the table is.
@@ -240,6 +255,16 @@ impl Watch {
         );
         if attempts.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
             self.plan = None;
+        } else {
+            let known = Known {
+                sample,
+                attempts: attempts.as_ref().ok().and_then(Option::as_ref),
+                limits: context.limits,
+            };
+            if self.last_jobs.is_due(known) {
+                self.ended_jobs =
+                    Some(optional(Box::pin(self.last_jobs.read(session, queue, &plan, known)).await, at));
+            }
         }
         Activity {
             attempts: optional(attempts, at),
@@ -254,11 +279,7 @@ impl Watch {
                 true => Reading::unknown(standby::only_primary_knows()),
                 false => self.follow(sessions, at),
             },
-            are_leases_cut: false,
-            pace: None,
-            line: None,
-            seen_ends: None,
-            turnover: None,
+            ..Activity::default()
         }
     }
 

@@ -13,6 +13,7 @@ mod fleet;
 mod glimpses;
 mod job_figures;
 mod known;
+mod last_jobs;
 mod locks;
 mod long_lists;
 mod looking_back;

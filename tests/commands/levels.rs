@@ -12,7 +12,7 @@ create table jobs (id bigserial primary key, kind text not null default 'mail', 
   finished_at timestamptz, last_error text);
 create index on jobs (status, run_at);
 create index on jobs (finished_at);";
-const TABLE: [&str; 2] = ["--table", "jobs"];
+pub const TABLE: [&str; 2] = ["--table", "jobs"];
 
 /// Jobs that started when they were due, and took `run`. The last ended `ago`.
 fn done(ago: &str, run: &str) -> String {
@@ -23,7 +23,7 @@ fn done(ago: &str, run: &str) -> String {
     )
 }
 
-fn waiting(jobs: u32, kind: &str, since: &str) -> String {
+pub fn waiting(jobs: u32, kind: &str, since: &str) -> String {
     format!(
         "insert into jobs (kind, run_at) select '{kind}', now() - interval '{since}' from generate_series(1, {jobs});"
     )
@@ -36,26 +36,26 @@ fn running(since: &str) -> String {
     )
 }
 
-async fn table(rows: &[String]) -> Own {
+pub async fn table(rows: &[String]) -> Own {
     let own = Own { db: database().await };
     add(&own, &format!("{JOBS}{}", rows.concat())).await;
     own
 }
 
-async fn add(own: &Own, statements: &str) {
+pub async fn add(own: &Own, statements: &str) {
     let client = own.db.connect().await;
     sql(&client, statements).await;
     // This session may outlive its client for a while, and must not look like a worker's.
     sql(&client, "select 1").await;
 }
 
-fn check(own: &Own, options: &[&str]) -> i32 {
+pub fn check(own: &Own, options: &[&str]) -> i32 {
     own.run(&[&["check", "--timeout", "60s"], &TABLE[..], options].concat()).code
 }
 
 /// `harms` are the critical alerts that are raised.
 #[track_caller]
-fn expect(own: &Own, name: &str, harms: &[&str]) -> Value {
+pub fn expect(own: &Own, name: &str, harms: &[&str]) -> Value {
     let queue = own.queue(&TABLE);
     let verdict = &queue["diagnosis"];
     assert_eq!(verdict["name"], name, "{verdict}");

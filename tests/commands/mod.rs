@@ -12,6 +12,7 @@ mod doctor_fixes;
 mod doctor_queues;
 mod draining;
 mod error_causes;
+mod failure_levels;
 mod failures;
 mod first_contact;
 mod fleet;

@@ -98,7 +98,8 @@ async fn jobrunr_may_write_its_keys_in_any_order() {
 
 #[tokio::test]
 async fn missing_sessions_prove_nothing_where_readers_come_and_go() {
-    let late = "delete from pgmq.q_orders where msg_id <> 1; update pgmq.q_orders set vt = now() - interval '2 min'";
+    let late = "delete from pgmq.q_orders where msg_id <> 1; update pgmq.q_orders set vt = now() - interval '2 min';
+                select setval(pg_get_serial_sequence('pgmq.q_orders', 'msg_id'), 1)";
     let ran = Scene::new(fixture("pgmq"), late).await.run(&["status"]);
     assert!(
         !ran.out.to_lowercase().contains("probably no worker") && ran.out.contains("on_demand"),

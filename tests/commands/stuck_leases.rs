@@ -30,7 +30,8 @@ async fn without_a_past_a_job_is_long_after_an_hour_or_sooner_if_others_end() {
 
 #[tokio::test]
 async fn without_a_start_the_due_time_is_a_hint_unless_other_jobs_are_late() {
-    let held = "delete from que_jobs where id > 2; select pg_advisory_lock(1);
+    let held =
+        "delete from que_jobs where id > 2; select pg_advisory_lock(1), setval('que_jobs_id_seq', 2);
                 update que_jobs set run_at = now() - interval '2 hours', error_count = 1";
     let scene = Scene::new(fixture("que"), held).await;
     expect(&scene, "1", "running", "");

@@ -144,12 +144,12 @@ fn failures(queue: &str, jobs: u32) -> String {
 async fn a_type_whose_jobs_all_fail_is_named_and_occasional_failures_are_not() {
     let scene = Scene::new(&[ALIVE, STEADY, &failures("mail", 8)]).await;
     scene.expect("healthy", "");
-    sql(&scene.db.connect().await, &failures("hook", 8)).await;
-    scene.expect("failing", "every hook job fails, 8 in the last 16.0s: HTTP 503");
+    sql(&scene.db.connect().await, &failures("hook", 12)).await;
+    scene.expect("failing", "every hook job fails, 12 in the last 24.0s: HTTP 503");
     scene.expect_job(60, "not-due", "every hook job fails");
     let causes = scene.run(&["job", "failures"]);
     assert!(
-        causes.out.contains("HTTP 503: 16 jobs") && causes.out.contains("16 to be retried"),
+        causes.out.contains("HTTP 503: 20 jobs") && causes.out.contains("20 to be retried"),
         "{causes:?}"
     );
 }
@@ -241,7 +241,9 @@ async fn a_cut_list_of_leases_does_not_show_that_none_is_stuck() {
     let held = "insert into rows (state, started, tries, worker) select 'doing', '1 s', 1, 'w1' from generate_series(1, 101);";
     let scene = Scene::new(&[ALIVE, held]).await;
     std::fs::write(&scene.config, "[sampling]\nleases = 100\nprobe_timeout = '5s'").unwrap();
-    scene.expect("healthy", "can't see all running jobs");
+    assert_eq!(scene.status()["diagnosis"]["level"], "unknown");
+    let check = scene.run(&["check"]);
+    assert!(check.code == 3 && check.out.contains("[sampling] leases"), "{check:?}");
 }
 
 #[tokio::test]

@@ -34,6 +34,10 @@ fn sources(folder: &Path) -> Vec<Source> {
 fn only_its_own_file_spells_the_name_of_a_finding() {
     let mut wrong = Vec::new();
     for Source { path, code } in sources(Path::new("src")) {
+        // The configuration is a layer below the findings. A test of theirs keeps its list whole.
+        if path.ends_with("config/ignore.rs") {
+            continue;
+        }
         let code = code.replace(AWAITED, "");
         for finding in FINDINGS {
             let is_own = path.ends_with(format!("findings/{}.rs", finding.name.replace('-', "_")));

@@ -381,6 +381,42 @@ fn pure_modules_do_no_input_or_output() {
     }
 }
 
+/// Where the findings ask which kind of queue it is, or read one of several sources of the same fact.
+fn sources_named(all: &Sources) -> Vec<String> {
+    const EVIDENCE: [&str; 14] = [
+        ".ways.",
+        ".survey",
+        ".workers",
+        ".library_workers",
+        ".record",
+        ".report(",
+        ".is_alive(",
+        ".table_rates",
+        ".seen_ends",
+        ".last_jobs",
+        ".leader",
+        "activity.attempts",
+        "activity.sessions",
+        "pace.runs",
+    ];
+    let mut found = Vec::new();
+    for (module, code) in all.iter().filter(|(module, _)| module.starts_with("diagnosis::findings::")) {
+        // That one only adds a remark to a text.
+        let code = code.replace(char::is_whitespace, "").replace(".ways.with_lease_assumption", "");
+        found.extend(
+            EVIDENCE.iter().filter(|word| code.contains(*word)).map(|word| format!("{module}: {word}")),
+        );
+    }
+    found
+}
+
+#[test]
+fn no_finding_chooses_its_evidence() {
+    let mut all = sources();
+    all.insert("diagnosis::findings::wrong".to_owned(), "facts.sample.ways\n.is_foreign".to_owned());
+    assert_eq!(sources_named(&all), ["diagnosis::findings::wrong: .ways."]);
+}
+
 #[test]
 fn wrong_imports_are_found() {
     let all = Sources::from(

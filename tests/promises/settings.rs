@@ -8,7 +8,9 @@ use super::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
-const NOT_IN_THE_EXAMPLE: [&str; 23] = [
+const NOT_IN_THE_EXAMPLE: [&str; 25] = [
+    "limits.shop.expect_every = '1h'",
+    "limits.shop.ignore = ['failing']",
     "alerts.broken_for = '5s'",
     "limits.shop.longest_run = '1h'",
     "limits.shop.oldest_ready = '1h'",

@@ -125,13 +125,21 @@ fn attempts_that_timed_out_are_unknown_although_no_job_has_failed_for_good() {
 
 #[test]
 fn failures_that_cant_be_seen_are_not_called_none() {
-    for attempts in [Reading::default(), Reading::unknown(Trouble::Skipped("no index".to_owned()))] {
+    let skipped = Reading::unknown(Trouble::Skipped("no index".to_owned()));
+    for (attempts, name, words) in [
+        (Reading::default(), "healthy", "can't see whether jobs succeed"),
+        (skipped, "unknown", "no index"),
+    ] {
         let found = said(|s| {
             s.counts.failed = Reading::exact(0, s.taken_at);
             s.counts.scheduled = Reading::exact(90, s.taken_at);
             s.ways.lacks_attempts = attempts == Reading::default();
             s.activity.attempts = attempts.clone();
         });
-        assert!(found.headline.detail.contains("can't see whether jobs succeed"), "{:?}", found.headline);
+        assert!(
+            found.headline.name == name && found.headline.detail.contains(words),
+            "{:?}",
+            found.headline
+        );
     }
 }

@@ -5,8 +5,7 @@ use pgwake::diagnosis::{Level, Tracker};
 use pgwake::model::Event;
 use pgwake::recording;
 
-/// The names of the headlines from the first that warns or names a pending finding, in their order and without repeats.
-fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
+fn headlines(name: &str) -> Vec<pgwake::diagnosis::headline::Diagnosis> {
     let path = format!("{}/tests/screens/incidents/{name}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let recorded = recording::read(std::fs::read(path).unwrap().as_slice()).unwrap();
     let mut tracker = Tracker::new(Thresholds::default(), 30.0);
@@ -22,6 +21,12 @@ fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
         }
     }
     assert!(headlines.len() > 15, "{name} has only {} samples", headlines.len());
+    headlines
+}
+
+/// The names of the headlines from the first that warns or names a pending finding, in their order and without repeats.
+fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
+    let headlines = headlines(name);
     let later =
         headlines.iter().skip_while(|headline| headline.level < Level::Warn && headline.since.is_none());
     let mut names: Vec<_> = later.map(|headline| headline.name).collect();
@@ -32,7 +37,7 @@ fn headlines_from_first_warning(name: &str) -> Vec<&'static str> {
 #[test]
 fn healthy_workloads_raise_no_warning() {
     for name in ["polls-every-30s.pg-boss", "backlog-drains.graphile-worker"] {
-        assert_eq!(headlines_from_first_warning(name), [""; 0], "{name}");
+        assert_eq!(headlines(name).iter().find(|headline| headline.level >= Level::Warn), None, "{name}");
     }
 }
 

@@ -57,6 +57,10 @@ fn fail(s: &mut Sample, types: &[&str]) {
         types,
         &Outcomes { streak: 90, streak_s: Some(100.0), retrying: 82, error, ..Outcomes::default() },
     );
+    let all = JobShare { jobs: 90, failed: 90, since_s: 100.0 };
+    let failed = FailedJobs { recent: all, in_a_row: all, has_success: true, ..FailedJobs::default() };
+    let types = types.iter().map(|name| ((*name).to_owned(), failed)).collect();
+    s.activity.last_jobs = Reading::exact(LastJobs { types, ..LastJobs::default() }, s.taken_at);
 }
 
 fn succeed(s: &mut Sample) {

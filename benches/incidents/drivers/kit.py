@@ -12,6 +12,12 @@ from typing import Any
 
 #: The fields of a `Job` or a `Worker` from workload.py.
 Fields = dict[str, Any]
+#: The healthy day's further types.
+MAIL_KINDS = tuple(f"mail_{rank}" for rank in range(2, 20))
+
+
+def queue_of(kind: str) -> str:
+    return kind.split("_")[0]
 
 
 def report_start() -> None:

@@ -27,14 +27,20 @@ class Task implements ShouldQueue
     }
 }
 
+function queue_of(string $kind): string
+{
+    return explode('_', $kind)[0];
+}
+
 function produce(): void
 {
-    Kit\add_jobs(fn (array $job) => Queue::pushOn($job['kind'], new Task($job)));
+    Kit\add_jobs(fn (array $job) => Queue::pushOn(queue_of($job['kind']), new Task($job)));
 }
 
 function work_until_stopped(array $worker): void
 {
-    $options = ['--queue' => implode(',', $worker['kinds']), '--quiet' => true];
+    $queues = array_unique(array_map(queue_of(...), $worker['kinds']));
+    $options = ['--queue' => implode(',', $queues), '--quiet' => true];
     Kit\run_workers($worker['concurrency'], fn () => artisan('queue:work', $options));
 }
 

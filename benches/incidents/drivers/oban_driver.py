@@ -4,7 +4,7 @@ import asyncio
 import signal
 
 import psycopg
-from kit import Fields, add_jobs, main, report_start, run_job
+from kit import MAIL_KINDS, Fields, add_jobs, main, queue_of, report_start, run_job
 from oban import Job, Oban, schema, worker
 
 #: The connection comes from the PG* variables.
@@ -17,7 +17,8 @@ class Simulated:
 
 
 WORKERS = {
-    kind: worker(queue=kind)(type(kind.title(), (Simulated,), {})) for kind in ("mail", "invoice", "report")
+    kind: worker(queue=queue_of(kind))(type(kind.title(), (Simulated,), {}))
+    for kind in ("mail", "invoice", "report", *MAIL_KINDS)
 }
 
 
@@ -35,7 +36,7 @@ async def produce() -> None:
 async def work(settings: Fields) -> None:
     stopped = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-    queues = dict.fromkeys(settings["kinds"], settings["concurrency"])
+    queues = dict.fromkeys(map(queue_of, settings["kinds"]), settings["concurrency"])
     async with await Oban.create_pool(URL) as pool, Oban(pool=pool, queues=queues):
         report_start()
         await stopped.wait()

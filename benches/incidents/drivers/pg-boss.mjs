@@ -11,6 +11,7 @@ const POLICIES = {
   sync: "singleton",
   ledger: "key_strict_fifo",
 };
+const RETRIES = { retryLimit: 10, retryDelay: 2, retryBackoff: true };
 
 async function start(options = {}) {
   const { PGHOST: host, PGUSER: user, PGDATABASE: database } = process.env;
@@ -33,7 +34,7 @@ await main({
   async install() {
     const boss = await start({ supervise: false, schedule: false });
     for (const [name, policy] of Object.entries(POLICIES)) {
-      await boss.createQueue(name, { policy, retryLimit: 10, retryDelay: 2, retryBackoff: true });
+      await boss.createQueue(name, { policy, ...RETRIES });
     }
     await boss.stop();
   },
@@ -67,7 +68,9 @@ await main({
     const quickRescue = { superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 };
     const boss = await start(worker.rescue ? quickRescue : {});
     for (const kind of worker.kinds) {
-      await boss.work(kind, workOptions(worker), async (jobs) => {
+      const isRare = !(kind in POLICIES);
+      if (isRare) await boss.createQueue(kind, RETRIES);
+      await boss.work(kind, workOptions(isRare ? { concurrency: 1 } : worker), async (jobs) => {
         await Promise.all(jobs.map((job) => runJob(job.data)));
       });
     }

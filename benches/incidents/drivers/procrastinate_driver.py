@@ -1,13 +1,13 @@
 """Procrastinate's schema, client and worker. Each kind of job has its own task and queue."""
 
 import procrastinate
-from kit import Fields, add_jobs, main, report_start, run_job
+from kit import MAIL_KINDS, Fields, add_jobs, main, queue_of, report_start, run_job
 
-KINDS = ("mail", "invoice", "report", "sync")
+KINDS = ("mail", "invoice", "report", "sync", *MAIL_KINDS)
 RETRY = procrastinate.RetryStrategy(max_attempts=10, exponential_wait=2)
 
 app = procrastinate.App(connector=procrastinate.PsycopgConnector(min_size=1, max_size=4))
-tasks = {kind: app.task(name=kind, queue=kind, retry=RETRY)(run_job) for kind in KINDS}
+tasks = {kind: app.task(name=kind, queue=queue_of(kind), retry=RETRY)(run_job) for kind in KINDS}
 
 
 async def install() -> None:

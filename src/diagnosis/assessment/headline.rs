@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::alerts::QueueAlerts;
 use super::health::Answer;
 use super::onset::{self, Watched};
-use super::ranking::problems_among;
-use crate::diagnosis::constants::WAITS_S;
+use super::ranking::{ignored, problems_among};
+use crate::diagnosis::constants::{LARGE_BACKLOG, WAITS_S};
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
@@ -15,9 +15,6 @@ use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::diagnosis::state::series::Series;
 use crate::model::{ErrorDetails, LinkState, Pause, Trouble};
 use crate::text::{age, ago, clean, rate};
-
-/// This many ready jobs are a backlog, however young they are.
-const BACKLOG: u64 = 100;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Inputs<'a> {
@@ -91,6 +88,11 @@ pub(in crate::diagnosis) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) 
         facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
     if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
         found.detail += &format!(" · oldest page read {}", ago(seconds));
+    }
+    if found.level == Level::Ok {
+        for (finding, judged) in ignored(facts) {
+            found.detail += &format!(" · ignored: {}", finding.title_for(&judged));
+        }
     }
     let Some(paused) = describe_pauses(facts) else { return found };
     if found.level > Level::Ok || found.is_pending {
@@ -215,11 +217,11 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
     let health = facts.health();
     // Without a backlog, the line fits into 80 columns.
-    let has_backlog = *waiting >= BACKLOG || facts.oldest() >= WAITS_S;
+    let has_backlog = *waiting >= LARGE_BACKLOG || facts.oldest() >= WAITS_S;
     let end = if has_backlog { facts.forecast() } else { None };
     let mut parts = Vec::new();
     if has_backlog {
-        parts.extend([rates.clone(), facts.waiting()]);
+        parts.extend([rates.clone(), facts.about_backlog()]);
         parts.extend(end.clone());
     } else if done.is_some() {
         parts.push(format!("{} done", facts.done_text(done)));

@@ -2,8 +2,7 @@
 
 use crate::diagnosis::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::diagnosis::findings::FINDINGS;
-use crate::diagnosis::findings::failing::one_type_may_fail;
-use crate::diagnosis::findings::job_runs_long;
+use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Level, Verdict};
@@ -165,7 +164,7 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         return Some(format!("workers usually take jobs within {}", age(pause)));
     }
     let poll_s = *facts.sample.activity.poll.current()?;
-    let is_alive = facts.live_library_workers().is_some_and(|live| !live.is_empty());
+    let is_alive = facts.sample.live_workers().next().is_some();
     (is_alive && poll_s > WAITS_S && still_s <= poll_s + WAITS_S)
         .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
 }
@@ -174,14 +173,20 @@ fn succeeds(facts: Facts<'_>) -> Answer {
     let sample = facts.sample;
     let attempts = sample.activity.attempts.current();
     let seen = sample.activity.seen_ends;
-    let is_reported = !facts.reports_no_workers() && sample.flow.failed.is_current();
+    let is_reported = facts.are_ends_reported();
     if let Some(why) = sample.activity.why_attempts_missed()
         && !is_reported
         && !is_empty(sample)
     {
         return Answer::NotGot { what: "attempts", why: why.to_string() };
     }
-    if seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
+    if let Some(why) = sample.activity.last_jobs.trouble().filter(|why| **why == Trouble::TimedOut) {
+        return Answer::NotGot { what: "failed jobs", why: why.to_string() };
+    }
+    if let Verdict::Unknown(why) = no_success::FINDING.judge(facts).verdict {
+        return Answer::NotGot { what: "successes", why };
+    }
+    if facts.awaits_successes() || seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
         return Answer::TooEarly("too early to tell whether jobs succeed");
     }
     let recorded = attempts.map(|attempts| attempts.all.last_minute).unwrap_or_default();
@@ -209,7 +214,12 @@ fn succeeds(facts: Facts<'_>) -> Answer {
             Answer::without(&sample.activity.attempts, "attempts", "whether jobs succeed")
         }
         _ if !is_reported && may_hide_failures(sample) && (any_ends || !is_empty(sample)) => {
-            Answer::NotRecorded("whether jobs succeed")
+            match sample.activity.attempts.trouble() {
+                Some(Trouble::Skipped(why)) if !are_failures_counted(sample) => {
+                    Answer::NotGot { what: "attempts", why: why.clone() }
+                }
+                _ => Answer::NotRecorded("whether jobs succeed"),
+            }
         }
         _ if any_ends => Answer::Yes("none fails".to_owned()),
         _ => Answer::Idle,
@@ -225,6 +235,13 @@ fn is_empty(sample: &Sample) -> bool {
         && sample.flow.arrived.current().is_none_or(|rate| *rate <= 0.0)
 }
 
+/// Whether the failed jobs tell what the attempts would. A scheduled job may wait for a retry.
+fn are_failures_counted(sample: &Sample) -> bool {
+    let counts = &sample.counts;
+    sample.activity.last_jobs.current().is_some_and(|last| last.has_failed_jobs)
+        || [&counts.failed, &counts.scheduled].iter().all(|count| count.exact_value() == Some(&0))
+}
+
 /// Whether attempts can fail without a trace in what was read.
 fn may_hide_failures(sample: &Sample) -> bool {
     let reading = &sample.activity.attempts;
@@ -237,9 +254,6 @@ fn may_hide_failures(sample: &Sample) -> bool {
 /// Whether there are failures, and only watching can show how many successes they stand against.
 fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
     let Tally { succeeded, failed } = seen.last_minute;
-    if seen.watched_s < JUST_NOW_S && attempts.is_some_and(one_type_may_fail) {
-        return true;
-    }
     let are_many_held = facts.sample.counts.running.current().is_some_and(|jobs| *jobs >= MANY_HELD);
     if facts.sample.ways.on_failure() == OnFailure::Waits && are_many_held && succeeded <= 1 {
         return true;
@@ -272,6 +286,13 @@ fn ends(facts: Facts<'_>) -> Answer {
     }
     match sample.counts.expired.current() {
         Some(expired @ 1..) => Answer::Yes(counted(*expired, "expired lease")),
+        // Only leases that workers keep renewing show that none of the unread jobs is abandoned.
+        expired if sample.activity.are_leases_cut && (expired.is_none() || !facts.are_leases_renewed()) => {
+            Answer::NotGot {
+                what: "running jobs",
+                why: "more run than [sampling] leases allows to read".to_owned(),
+            }
+        }
         _ if sample.activity.are_leases_cut => Answer::NotRecorded("all running jobs"),
         _ if job_runs_long::FINDING.judge(facts).verdict.why_unjudged().is_some() => {
             Answer::NotRecorded("how long jobs run")

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::headline::{self, Inputs};
-use super::ranking::problems_among;
+use super::ranking::{ignored, problems_among};
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Verdict};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Step, Summary};
@@ -19,6 +19,8 @@ pub(crate) enum Stage {
     /// Its alert fires until things have been fine for a while.
     Recovering,
     Over,
+    /// It holds, and the user's limits say that it doesn't matter.
+    Ignored,
 }
 
 impl Stage {
@@ -29,6 +31,7 @@ impl Stage {
             Self::Unchecked => "unchecked",
             Self::Recovering => "recovering",
             Self::Over => "over",
+            Self::Ignored => "ignored",
         }
     }
 }
@@ -58,8 +61,13 @@ impl Problem {
         match self.stage {
             Stage::Open | Stage::Unchecked => self.level,
             Stage::Recovering => Level::Warn,
-            Stage::Pending | Stage::Over => Level::Ok,
+            Stage::Pending | Stage::Over | Stage::Ignored => Level::Ok,
         }
+    }
+
+    /// Whether it sets no level, and raises no suspicion.
+    pub(crate) fn is_quiet(&self) -> bool {
+        matches!(self.stage, Stage::Over | Stage::Ignored)
     }
 
     pub(crate) fn is_same(&self, other: &Self) -> bool {
@@ -101,10 +109,27 @@ pub(in crate::diagnosis) fn current(
 ) -> Vec<Problem> {
     let mut rows: Vec<Problem> = Vec::new();
     for (finding, judged) in problems_among(facts, inputs.alerts, counts) {
-        for problem in of_finding(facts, inputs, finding, judged) {
+        for problem in
+            facts.without_ignored(finding.name, |facts| of_finding(facts, inputs, finding, judged))
+        {
             match rows.iter_mut().find(|row| row.explains(&problem)) {
                 Some(cause) => cause.fold(problem),
                 None => rows.push(problem),
+            }
+        }
+    }
+    rows
+}
+
+/// The quiet rows. Nothing folds under them.
+pub(in crate::diagnosis) fn ignored_rows(facts: Facts<'_>, inputs: &Inputs<'_>) -> Vec<Problem> {
+    let mut rows = Vec::new();
+    for (finding, judged) in ignored(facts) {
+        let is_open = finding.judge(facts).verdict == Verdict::Bad;
+        for row in of_finding(facts, inputs, finding, judged) {
+            let subject = &row.summary.subject;
+            if !is_open || subject.is_empty() || facts.sample.ways.ignores_type(finding.name, subject) {
+                rows.push(Problem { stage: Stage::Ignored, ..row });
             }
         }
     }
@@ -138,7 +163,7 @@ fn of_finding(
         let since = Some(headline::start_of(facts, inputs, finding, &summary.culprits));
         let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
         rows.push(Problem {
-            level: said.level,
+            level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
             ..Problem::new(finding, stage, Spell { summary, since, until: None })
         });
     }

@@ -100,6 +100,7 @@ impl ProblemLog {
         if facts.staleness().is_some() {
             return rows.into();
         }
+        rows.extend(problem::ignored_rows(facts, inputs));
         for finding in FINDINGS {
             let Rows::Lasting { left, .. } = finding.rows else { continue };
             let mut known = Vec::new();

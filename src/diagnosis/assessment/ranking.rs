@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use super::alerts::QueueAlerts;
+use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
 
@@ -39,6 +40,14 @@ pub(in crate::diagnosis) fn problems_among(
         sort(&mut found);
     }
     found
+}
+
+/// The findings that hold, and that the user ignores.
+pub(in crate::diagnosis) fn ignored(facts: Facts<'_>) -> Vec<(&'static Finding, Judged)> {
+    let named = FINDINGS
+        .iter()
+        .filter(|finding| facts.sample.ways.limits.iter().any(|own| own.ignores(finding.name)));
+    named.filter_map(|finding| Some((finding, *finding.judge(facts).ignored?))).collect()
 }
 
 /// Higher levels come first, and within a level what holds now. Then comes what can't be checked, and last what's pending.

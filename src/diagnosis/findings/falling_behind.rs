@@ -1,6 +1,6 @@
 //! Work gets done, but jobs become due faster.
 
-use super::{Facts, Judged, finding};
+use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::constants::{GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG};
 use crate::model::Attempts;
 use crate::text::rate;
@@ -25,6 +25,24 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    let judged = judge_growth(facts);
+    // Once a job is late, that's the finding.
+    if judged.verdict == Verdict::Bad || facts.is_any_late() || !facts.has_long_backlog() {
+        return judged;
+    }
+    let arrived = facts.trend.now.arrived.map_or_else(|| "—".to_owned(), rate);
+    let end = facts.forecast().map_or_else(String::new, |end| format!(" · {end}"));
+    Judged { title: Some("a long backlog"), ..Judged::bad(facts.waiting()) }
+        .pending_until(false)
+        .blaming(facts.worst_type(|of| of.jobs as f64))
+        .because(format!(
+            "{} · {arrived} in · {} done{end}",
+            facts.about_backlog(),
+            facts.done_text(facts.trend.now.done)
+        ))
+}
+
+fn judge_growth(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     if !s.vitals.oldest_ready.is_current() {
         return Judged::not_applicable("the age of the oldest ready job is unknown");
@@ -39,13 +57,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     if s.flow.done.is_bound() {
         return Judged::skipped("more jobs may get done than were seen");
     }
-    let rates = facts.trend.now;
-    let (Some(arrived), Some(done)) =
-        (s.activity.became_due.current().copied().or(rates.arrived), rates.done)
-    else {
+    let (Some(arrived), Some(done)) = (facts.inflow(), facts.trend.now.done) else {
         return Judged::not_applicable("the rates aren't known");
     };
-    let ended = done + s.table_rates().map_or(0.0, |table| table.failed);
+    let ended = facts.outflow().unwrap_or(done);
     let growth = arrived - ended;
     let moves = done > 0.0
         && facts.quiet_s().map_or(s.flow.done.current() != Some(&0.0), |quiet| quiet < MOVES_WITHIN_S);
@@ -61,7 +76,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .blaming(facts.worst_type(|of| of.jobs as f64))
         .because(format!(
             "{} · {} in · {} done, grows by {}",
-            facts.waiting(),
+            facts.about_backlog(),
             rate(arrived),
             rate(done),
             rate(growth)

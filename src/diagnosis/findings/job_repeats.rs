@@ -9,7 +9,7 @@ finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
     fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
-        again while an earlier run may still go on",
+        again while an earlier run may still go on. A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,
@@ -46,10 +46,16 @@ fn judge_attempts(facts: Facts<'_>) -> Judged {
         return Judged::without(reading, "attempts aren't counted");
     };
     let is_paused = |job: &Repeater| facts.pauses().iter().any(|pause| pause.covers(&job.job_type));
-    let Some(first) = repeats.worst.iter().find(|job| !is_paused(job)) else { return Judged::good("none") };
-    let others: Vec<&str> =
-        repeats.worst.iter().filter(|job| job.id != first.id).map(|job| job.id.as_str()).collect();
-    let unnamed = repeats.jobs.saturating_sub(repeats.worst.len() as u64);
+    let is_excused = |job: &Repeater| is_paused(job) || job.backs_off && facts.succeeds(&job.job_type);
+    let named: Vec<&Repeater> = repeats.worst.iter().filter(|job| !is_excused(job)).collect();
+    let Some(first) = named.first() else { return Judged::good("none") };
+    let others: Vec<&str> = named[1..].iter().map(|job| job.id.as_str()).collect();
+    // The jobs that back off come last.
+    let unnamed = if repeats.worst.last().is_some_and(is_excused) {
+        0
+    } else {
+        repeats.jobs.saturating_sub(repeats.worst.len() as u64)
+    };
     let others = match (others.join(", "), unnamed) {
         (named, _) if named.is_empty() => String::new(),
         (named, 0) => format!(" · likewise {named}"),
@@ -58,7 +64,7 @@ fn judge_attempts(facts: Facts<'_>) -> Judged {
     let kind = if first.job_type.is_empty() { String::new() } else { format!(" ({})", first.job_type) };
     let error = first.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
     let culprit = Culprit::Type(first.job_type.clone());
-    Judged::bad(counted(repeats.jobs, "job")).blaming([culprit]).because(format!(
+    Judged::bad(counted(named.len() as u64 + unnamed, "job")).blaming([culprit]).because(format!(
         "job {}{kind} {}{error}{others}",
         first.id,
         describe(first.attempts, first.lost_runs)

@@ -1,14 +1,15 @@
 //! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::constants::HANDOVER_S;
+use crate::diagnosis::constants::{HANDOVER_S, VERY_LATE};
 use crate::model::{Blocked, Obstacle};
 use crate::text::{age, count, counted};
 
 finding! {
     name: "jobs-blocked",
     title: "jobs are blocked",
-    fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead or takes far too long",
+    fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead or takes far too long, or they have \
+        waited there for ten times `oldest_ready`",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,
@@ -39,17 +40,25 @@ fn judge(facts: Facts<'_>) -> Judged {
         0 => String::new(),
         others => format!(" · {} more behind other keys", count(others)),
     };
+    let waited = if is_very_late(facts, first) {
+        format!(" · the first has waited {}", age(first.waited_s))
+    } else {
+        String::new()
+    };
     let verb = if first.jobs == 1 { "waits" } else { "wait" };
     let (job, worker) = (first.by.job.clone(), first.by.worker.clone());
     let culprits = job.map(Culprit::Lease).into_iter().chain(worker.map(Culprit::Worker));
     Judged::bad(jobs.clone())
         .blaming(culprits)
-        .because(format!("{jobs} {verb} for {}{others}", describe(facts, &first.by)))
+        .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
     let reading = &clues.facts.sample.activity.held_back;
     let first = *stuck_groups(clues.facts, &reading.current()?.blocked).first()?;
+    if is_very_late(clues.facts, first) && !is_dead(clues.facts, &first.by) {
+        return Since::before(reading.at()?, first.waited_s);
+    }
     Since::before(reading.at()?, first.by.held_s.map_or(first.waited_s, |held| held.min(first.waited_s)))
 }
 
@@ -65,6 +74,9 @@ fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
     if is_dead(facts, by) {
         return group.waited_s >= HANDOVER_S;
     }
+    if is_very_late(facts, group) {
+        return true;
+    }
     if by.job.is_none() && by.held_s.is_none() {
         return false;
     }
@@ -72,6 +84,16 @@ fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
     let overlong = lease.and_then(|lease| facts.overlong_for_others(&lease.job_type));
     let held_s = by.held_s.unwrap_or(group.waited_s);
     group.waited_s >= HANDOVER_S && held_s > overlong.unwrap_or_else(|| unknown_after(facts))
+}
+
+/// The key may move, but too slowly. The jobs behind it may be of any type that has blocked ones.
+fn is_very_late(facts: Facts<'_>, group: &Blocked) -> bool {
+    let counted = facts
+        .backlog
+        .and_then(|backlog| if group.are_ready { backlog.ready.value() } else { backlog.blocked.value() });
+    let limits = counted.iter().flat_map(|all| &all.types).map(|of| facts.wait_limit(Some(&of.job_type)));
+    let limit_s = limits.max_by(f64::total_cmp).unwrap_or(facts.wait_limit(None));
+    group.waited_s > limit_s * VERY_LATE && (facts.backlog.is_some() || !facts.has_type_limits())
 }
 
 /// How long a job without a past may hold a key. It has longer in a queue whose whole past is unknown.
@@ -96,7 +118,7 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
         return format!("{what}, which {holder} holds{}", if by.is_stuck { " but won't free" } else { "" });
     };
     let is_alive =
-        |name: &String| facts.known_workers().any(|worker| worker.is_alive && worker.name == name);
+        |name: &String| facts.sample.known_workers().any(|worker| worker.is_alive && worker.name == name);
     let worker = match &by.worker {
         Some(worker) if is_dead(facts, by) => format!("{worker} is dead"),
         None if by.is_stuck => "its worker is gone".to_owned(),

@@ -1,5 +1,6 @@
 //! All findings, one file each, with the runbook beside it.
 
+pub(super) mod broken;
 pub(super) mod claim_slow;
 pub(super) mod claims_empty;
 pub(super) mod claims_fail;
@@ -15,6 +16,7 @@ pub(super) mod leftovers;
 pub(super) mod listener_not_reading;
 pub(super) mod listener_transaction;
 pub(super) mod never_claimed;
+pub(super) mod no_success;
 pub(super) mod no_worker;
 pub(super) mod nothing_finishes;
 pub(super) mod nothing_starts;
@@ -85,8 +87,12 @@ pub static FINDINGS: &[Finding] = &[
     unknown_state::FINDING,
     stopped::FINDING,
     very_late::FINDING,
+    broken::FINDING,
+    no_success::FINDING,
     leftovers::FINDING,
 ];
+
+pub(crate) const OF_FAILURES: [&str; 2] = [failing::FINDING.name, broken::FINDING.name];
 
 impl Finding {
     /// Whether it says why some jobs wait, or all.
@@ -164,13 +170,23 @@ mod tests {
     }
 
     #[test]
+    fn the_configuration_knows_every_finding() {
+        use crate::config::ignore::{NEVER, OF_QUEUES, OF_TYPES};
+        let mut known = [NEVER, OF_QUEUES, OF_TYPES].concat();
+        let mut names: Vec<&str> = FINDINGS.iter().map(|finding| finding.name).collect();
+        known.sort_unstable();
+        names.sort_unstable();
+        assert_eq!(known, names);
+    }
+
+    #[test]
     fn without_data_nothing_is_good_and_a_calm_queue_has_no_finding() {
         let empty = Sample::empty("jobs", AT);
         for finding in FINDINGS.iter().filter(|f| f.scope != Scope::Samples) {
             assert!(verdict(finding.name, &empty).why_unjudged().is_some(), "{}", finding.name);
             let calm = verdict(finding.name, &calm("jobs"));
-            let is_slow = ["type-waits", "old-snapshot"].contains(&finding.name);
-            assert!(calm == Verdict::Good || is_slow, "{}: {calm:?}", finding.name);
+            let needs_more = ["type-waits", "old-snapshot", "no-success"].contains(&finding.name);
+            assert!(calm == Verdict::Good || needs_more, "{}: {calm:?}", finding.name);
         }
     }
 

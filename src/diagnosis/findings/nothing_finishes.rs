@@ -34,18 +34,7 @@ fn patience(facts: Facts<'_>, leases: &[Lease]) -> f64 {
 /// The longest recent run of this type. A type without a past is compared with the whole queue, and a queue without
 /// one may take half the limit for waiting.
 fn usual_run(facts: Facts<'_>, job_type: &str) -> f64 {
-    let activity = &facts.sample.activity;
-    let done = facts.backlog.and_then(|b| b.done.current()).map_or(&[][..], |done| &done.types);
-    let p95 =
-        done.iter().filter(|t| t.job_type == job_type).find_map(|t| t.times?.run.p95).map(|ms| ms / 1e3);
-    let recorded = activity.attempts.value().and_then(|all| all.of_type(job_type)?.longest_run_s);
-    let mut seen =
-        activity.pace.iter().flat_map(|pace| &pace.runs).filter(|runs| runs.job_type == job_type);
-    let own = [p95, recorded, seen.next().map(|runs| runs.longest_s)]
-        .into_iter()
-        .flatten()
-        .max_by(f64::total_cmp);
-    own.or(facts.usual_pause()).unwrap_or(facts.lateness().limit_s / 2.0)
+    facts.slow_run(job_type).or(facts.usual_pause()).unwrap_or(facts.lateness().limit_s / 2.0)
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -1,7 +1,6 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
 use super::{Facts, Judged, finding};
-use crate::model::BudgetState;
 use crate::text::age;
 
 finding! {
@@ -26,7 +25,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !s.vitals.oldest_ready.is_current() {
         return Judged::not_applicable("the age of the oldest ready job is unknown");
     }
-    if is_explained(facts) {
+    // Then another finding says more.
+    if facts.at_work() > Some(0) || facts.is_none_ready_to_claim() {
         return Judged::good("no");
     }
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
@@ -35,11 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         }
         return Judged::good("no");
     };
-    let has_beaten = facts
-        .live_library_workers()
-        .into_iter()
-        .flatten()
-        .any(|w| w.silent_s(s.taken_at) < still.seconds / 2.0);
+    let has_beaten = facts.has_heartbeat_within(still.seconds / 2.0);
     let title = has_beaten.then_some("workers are alive, but take no job");
     Judged { title, ..Judged::bad(age(still.seconds)) }.pending_until(facts.is_any_late()).because(format!(
         "none has started for {}{} · {} · {}{}",
@@ -49,12 +45,4 @@ fn judge(facts: Facts<'_>) -> Judged {
         facts.about_workers(),
         facts.about_on_demand()
     ))
-}
-
-/// Whether another finding says more: jobs run, or pgwake's workers are gone, throttled or only poll.
-fn is_explained(facts: Facts<'_>) -> bool {
-    let own = facts.workers().unwrap_or_default();
-    let may_claim =
-        own.iter().any(|w| w.budget != BudgetState::Waiting && !w.uses_sql() && w.types.is_empty());
-    facts.at_work().is_some_and(|jobs| jobs > 0) || !(may_claim || facts.reports_no_workers())
 }

@@ -38,7 +38,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let on_demand = facts.about_on_demand();
     judged.blaming(facts.latest_type()).because(format!(
         "{of_type}{} · {} in, {} done{end}{on_demand}",
-        facts.waiting(),
+        facts.about_backlog(),
         known(facts.trend.now.arrived, &s.flow.arrived),
         facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
     ))

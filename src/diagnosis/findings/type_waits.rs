@@ -1,10 +1,10 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::constants::{AFTER_THE_STOP, JUST_NOW_S, RECORDED_RUNS, SAME_AGE_S, SKIPPED_TYPE};
+use crate::diagnosis::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE};
 use crate::diagnosis::rule::finding::StopsClaims;
-use crate::model::{LibraryWorker, Quality, TypeCount};
-use crate::text::{age, counted};
+use crate::model::{Quality, TypeCount};
+use crate::text::age;
 
 finding! {
     name: "type-waits",
@@ -40,7 +40,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     else {
         return judge_standstill(facts, &types).pending_until(facts.is_any_late());
     };
-    let waited = age(oldest(first));
+    let waited = age(facts.wait_of(first));
     let since_read_s = (facts.sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
     let is_late = oldest(first) + since_read_s > facts.wait_limit(Some(&first.job_type));
     let culprit = Culprit::Type(first.job_type.clone());
@@ -60,7 +60,11 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 /// No type gets done, and the workers don't say what they serve.
 fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
-    let Some(why) = why_probably_unserved(facts) else { return Judged::good("none") };
+    let Some(why) = facts.why_probably_unserved() else { return Judged::good("none") };
+    let mut causes = FINDINGS.iter().filter(|finding| finding.stops_claims == StopsClaims::Cause);
+    if causes.any(|cause| cause.judge(facts).verdict == Verdict::Bad) {
+        return Judged::good("none");
+    }
     let named: Vec<&str> =
         types.iter().map(|of| of.job_type.as_str()).filter(|name| !name.is_empty()).collect();
     let what = match named.as_slice() {
@@ -72,47 +76,6 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
     Judged { title: Some("probably no worker serves these jobs"), ..Judged::bad(what.clone()) }
         .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
         .because(format!("{what}: {} · {why}", facts.waiting()))
-}
-
-/// The evidence that workers are there and idle, and that they leave the due jobs alone.
-fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
-    let still = facts.standstill()?;
-    let sessions = facts.worker_sessions()?;
-    // The row of a worker that has stopped may count as alive for a while.
-    let says_it_serves = |worker: &&LibraryWorker| {
-        worker.queues.is_some()
-            && worker.silent_s(facts.sample.taken_at) < still.seconds
-            && facts.ready_types().any(|of| worker.serves(&of.job_type))
-    };
-    let is_on_record =
-        facts.live_library_workers().is_some_and(|live| live.is_empty() || live.iter().any(says_it_serves));
-    if !still.is_proven
-        || is_on_record
-        || !facts.reports_no_workers()
-        || facts.at_work().is_some_and(|jobs| jobs > 0)
-    {
-        return None;
-    }
-    let causes = FINDINGS.iter().filter(|finding| finding.stops_claims == StopsClaims::Cause);
-    for cause in causes {
-        if cause.judge(facts).verdict == Verdict::Bad {
-            return None;
-        }
-    }
-    let read_at = facts.sample.activity.sessions.at()?;
-    let idle_s = sessions.last_active.map(|at| (read_at - at).as_seconds_f64());
-    let still_s = still.seconds - (facts.sample.taken_at - read_at).as_seconds_f64();
-    let lately_s = (still_s * AFTER_THE_STOP).min(facts.poll_patience(None).max(JUST_NOW_S));
-    if idle_s.is_some_and(|idle| idle < lately_s) {
-        return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
-    }
-    if sessions.ended.is_some_and(|ended| ended.has_successor) {
-        return Some(format!(
-            "no job has started for {}, since new sessions replaced others",
-            age(still.seconds)
-        ));
-    }
-    None
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
@@ -151,7 +114,8 @@ fn waiting_types(facts: Facts<'_>) -> Vec<&TypeCount> {
 }
 
 fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<String> {
-    let (job_type, waited) = (of.job_type.as_str(), oldest(of));
+    let job_type = of.job_type.as_str();
+    let waited = facts.wait_of(of);
     if waited <= facts.shortest_patience(Some(job_type))
         || facts.leases().iter().any(|l| l.job_type == job_type)
     {
@@ -161,23 +125,22 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
         return None;
     }
     // A timer may start the workers of this type. Its jobs have then waited as long before.
-    let is_unusual = waited > facts.patience(Some(job_type), longest_wait(facts, job_type).or(Some(0.0)));
+    let is_unusual = waited > facts.patience(Some(job_type), facts.usual_wait(job_type).or(Some(0.0)));
     if is_unusual
-        && ran_ago(facts, job_type).is_none_or(|ago| ago > JUST_NOW_S)
-        && let Some(why) = why_unserved(facts, job_type)
+        && facts.flow_of(job_type).ran_ago_s.is_none_or(|ago| ago > JUST_NOW_S)
+        && let Some(why) = facts.why_unserved(job_type)
     {
         return Some(why);
     }
-    // In a large backlog, the jobs that were seen to leave may be of this very type.
-    if facts.sample.survey.is_some() && !has_other_run(facts, job_type) {
+    if facts.may_all_work_be_of(job_type) {
         return None;
     }
     let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
-    let has_run = ran_ago(facts, job_type).is_some_and(|ago| ago < patience.min(waited));
+    let has_run = facts.flow_of(job_type).ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
     let gets_done = |other: &&&TypeCount| {
         other.job_type != job_type
-            && (ran_ago(facts, &other.job_type).is_some_and(|ago| ago < patience)
+            && (facts.flow_of(&other.job_type).ran_ago_s.is_some_and(|ago| ago < patience)
                 || oldest(other) < waited / 2.0)
     };
     let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
@@ -187,25 +150,15 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     if are_others_done(facts, waited) {
         return Some("other types get done".to_owned());
     }
-    let seems_to_move = facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.seems_to_move);
-    let has_worker = facts.worker_sessions().is_some_and(|sessions| sessions.workers > 0);
-    (seems_to_move && has_worker).then(|| "other types probably get done".to_owned())
+    facts.probably_moves().then(|| "other types probably get done".to_owned())
 }
 
 /// Whether other work goes on, and this type was served just before, too rarely to know its usual wait.
 fn may_await_timer(facts: Facts<'_>, job_type: &str, waited: f64) -> bool {
-    let recorded = facts.sample.activity.attempts.current().and_then(|attempts| attempts.of_type(job_type));
-    recorded.is_some_and(|of| (1..RECORDED_RUNS).contains(&of.runs))
-        && ran_ago(facts, job_type).is_some_and(|ago| ago <= facts.wait_limit(Some(job_type)))
+    facts.flow_of(job_type).has_few_runs
+        && facts.flow_of(job_type).ran_ago_s.is_some_and(|ago| ago <= facts.wait_limit(Some(job_type)))
         && waited <= facts.patience(Some(job_type), None)
         && are_others_done(facts, waited)
-}
-
-fn has_other_run(facts: Facts<'_>, job_type: &str) -> bool {
-    let activity = &facts.sample.activity;
-    let mut recorded = activity.attempts.current().into_iter().flat_map(|attempts| &attempts.types);
-    let mut seen = activity.pace.iter().flat_map(|pace| &pace.runs);
-    recorded.any(|of| of.job_type != job_type) || seen.any(|runs| runs.job_type != job_type)
 }
 
 /// Whether any job ran lately, and long after those of the waiting type became due.
@@ -222,46 +175,9 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
         return facts.wait_limit(Some(job_type));
     }
     let usual = facts.usual_pause();
-    match longest_wait(facts, job_type) {
+    match facts.usual_wait(job_type) {
         Some(longest) => facts.patience(Some(job_type), Some(longest.max(usual.unwrap_or(0.0)))),
         // A type without a past may have slower workers than the others.
         None => facts.patience(Some(job_type), usual).max(facts.shortest_patience(Some(job_type)) * 2.0),
     }
-}
-
-fn longest_wait(facts: Facts<'_>, job_type: &str) -> Option<f64> {
-    let activity = &facts.sample.activity;
-    let recorded =
-        activity.attempts.current().and_then(|attempts| attempts.of_type(job_type)?.longest_wait_s);
-    // What pgwake saw may be of any type. A wait beyond the limit was an incident, and teaches nothing.
-    let usual = facts.shortest_patience(Some(job_type))..=facts.wait_limit(Some(job_type));
-    let seen = activity
-        .pace
-        .as_ref()
-        .and_then(|pace| pace.longest_overtaken_s)
-        .filter(|wait| usual.contains(wait));
-    recorded.into_iter().chain(seen).max_by(f64::total_cmp)
-}
-
-/// Seconds since a job of this type was last known to run.
-fn ran_ago(facts: Facts<'_>, job_type: &str) -> Option<f64> {
-    let activity = &facts.sample.activity;
-    let recorded =
-        activity.attempts.current().and_then(|attempts| attempts.of_type(job_type)?.outcomes.last_end_s());
-    let seen = activity.pace.iter().flat_map(|pace| &pace.runs).filter(|runs| runs.job_type == job_type);
-    let seen = seen.map(|runs| (facts.sample.taken_at - runs.last).as_seconds_f64());
-    seen.chain(recorded).min_by(f64::total_cmp)
-}
-
-/// Says so if workers are alive, and all of them say that they serve other types or queues.
-fn why_unserved(facts: Facts<'_>, job_type: &str) -> Option<String> {
-    let own = facts.workers().unwrap_or_default();
-    if !own.is_empty() {
-        let is_claimed = own.iter().any(|w| w.may_claim(job_type));
-        return (!is_claimed).then(|| "no worker claims this type".to_owned());
-    }
-    let others = facts.live_library_workers().filter(|live| !live.is_empty())?;
-    let workers = counted(others.len() as u64, "worker");
-    (!others.iter().any(|w| w.serves(job_type)))
-        .then(|| format!("{workers} alive, but none serves this queue"))
 }

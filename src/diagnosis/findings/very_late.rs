@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     Judged::bad(age(late.seconds)).blaming(facts.latest_type()).because(format!(
         "{}, limit {}",
-        facts.waiting(),
+        facts.about_backlog(),
         age(late.limit_s)
     ))
 }

@@ -29,14 +29,11 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
-    let follows_heartbeat = s.ways.leases_follow_heartbeats();
     let orphans = find_orphans(facts, leases);
     if orphans.is_empty()
-        && !s.workers.is_current()
-        && !s.library_workers.is_current()
-        && !follows_heartbeat
+        && let Some(why) = facts.why_deaths_are_unseen()
     {
-        return Judged::unread(&s.workers);
+        return Judged::lacking(why);
     }
     let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
         return Judged::good("none");
@@ -66,7 +63,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 fn began(clues: Clues<'_>) -> Option<Since> {
     let facts = clues.facts;
     let deaths = facts.deaths();
-    let dead: Vec<_> = facts.known_workers().filter(|worker| !worker.is_alive).collect();
+    let dead: Vec<_> = facts.sample.known_workers().filter(|worker| !worker.is_alive).collect();
     let ends = facts.sample.holders.current()?.iter().filter_map(|holder| {
         deaths.of(Held {
             holder: &holder.name,

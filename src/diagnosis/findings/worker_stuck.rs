@@ -24,7 +24,10 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let Some(workers) = facts.workers() else { return Judged::unread(&facts.sample.workers) };
+    let workers = match facts.reports() {
+        Ok(workers) => workers,
+        Err(why) => return Judged::lacking(why),
+    };
     let longest = facts.fallback_s + REPORT_S;
     // A worker that is running long jobs may have no capacity to claim more.
     let is_busy = |w: &WorkerRow| {

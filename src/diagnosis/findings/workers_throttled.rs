@@ -21,7 +21,10 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let Some(workers) = facts.workers() else { return Judged::unread(&facts.sample.workers) };
+    let workers = match facts.reports() {
+        Ok(workers) => workers,
+        Err(why) => return Judged::lacking(why),
+    };
     let waiting = workers.iter().filter(|w| w.budget == BudgetState::Waiting).count();
     let is_due = facts.due().is_some_and(|due| due > 0);
     Judged::bad_if(

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{LibraryWorker, Rescuer};
+use crate::model::{KnownWorker, Rescuer};
 use crate::text::{age, ago};
 
 /// A claim and the start of its process may be timed this differently.
@@ -52,7 +52,7 @@ pub(in crate::diagnosis) struct Deaths<'a> {
     /// When the oldest process of each name started.
     starts: HashMap<&'a str, DateTime<Utc>>,
     /// The library's workers, if one of them is dead.
-    with_dead: Vec<&'a LibraryWorker>,
+    with_dead: Vec<KnownWorker<'a>>,
 }
 
 impl Deaths<'_> {
@@ -77,28 +77,32 @@ impl Deaths<'_> {
     fn has_outlived_all(&self, held: Held<'_>) -> bool {
         let Some(since) = held.since else { return false };
         let could_hold =
-            |worker: &&&LibraryWorker| worker.started_at.is_none_or(|start| start <= since + SAME_TIME);
+            |worker: &&KnownWorker<'_>| worker.started_at.is_none_or(|start| start <= since + SAME_TIME);
         let mut candidates =
-            self.with_dead.iter().filter(could_hold).filter(|worker| worker.is_alive(since)).peekable();
+            self.with_dead.iter().filter(could_hold).filter(|worker| worker.lived_at(since)).peekable();
         candidates.peek().is_some()
-            && candidates.all(|worker| !worker.is_alive(self.facts.sample.taken_at))
+            && candidates.all(|worker| !worker.is_alive)
             && !self.with_dead.iter().any(|worker| worker.name == held.holder)
     }
 }
 
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn deaths(&self) -> Deaths<'a> {
-        // A row of a worker that uses the SQL functions begins with a call, not with its process.
-        let own = self.sample.workers.current().into_iter().flatten().filter(|w| !w.uses_sql());
-        let others = self.sample.library_workers.current().into_iter().flatten();
-        let others = others.filter_map(|w| Some((w.name.as_str(), w.started_at?)));
         let mut starts = HashMap::new();
-        for (name, start) in own.map(|w| (w.name.as_str(), w.started_at)).chain(others) {
-            let first = starts.entry(name).or_insert(start);
-            *first = start.min(*first);
+        let mut with_dead = Vec::new();
+        for worker in self.sample.known_workers() {
+            // A row of a worker that uses the SQL functions begins with a call, not with its process.
+            if let Some(start) = worker.started_at
+                && worker.report().is_none_or(|row| !row.uses_sql())
+            {
+                let first = starts.entry(worker.name).or_insert(start);
+                *first = start.min(*first);
+            }
+            if worker.report().is_none() && worker.role.is_none() {
+                with_dead.push(worker);
+            }
         }
-        let mut with_dead = self.library_workers().unwrap_or_default();
-        if with_dead.iter().all(|worker| worker.is_alive(self.sample.taken_at)) {
+        if with_dead.iter().all(|worker| worker.is_alive) {
             with_dead.clear();
         }
         Deaths { facts: *self, gone: self.gone_names(), starts, with_dead }
@@ -117,7 +121,7 @@ impl<'a> Facts<'a> {
     /// Who frees an expired lease. `None` if the profile doesn't say.
     pub(in crate::diagnosis) fn rescuer(&self) -> Option<Rescuer> {
         let ways = &self.sample.ways;
-        let has_own_workers = self.workers().is_some_and(|workers| !workers.is_empty());
+        let has_own_workers = self.sample.live_reports().next().is_some();
         let by_own_workers = (!ways.is_foreign || has_own_workers).then_some(Rescuer::Claim);
         ways.rescue.as_ref().map(|rescue| rescue.by).or(by_own_workers)
     }

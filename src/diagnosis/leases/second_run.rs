@@ -18,7 +18,7 @@ pub(in crate::diagnosis) fn is_worrying(facts: Facts<'_>, lease: &Lease) -> bool
     let mut normal_s = QUICK_S;
     if facts.sample.ways.on_failure() == OnFailure::Waits {
         // Every retry looks like this there.
-        normal_s += facts.longest_run(&lease.job_type).map_or(0.0, |(seconds, _)| seconds * 2.0);
+        normal_s += facts.flow_of(&lease.job_type).longest_run_s.map_or(0.0, |seconds| seconds * 2.0);
     }
     lease.known_run_s(facts.sample.taken_at).is_some_and(|seconds| seconds > normal_s)
 }

@@ -72,7 +72,7 @@ pub(crate) struct LeaseJudge<'a> {
 
 impl<'a> LeaseJudge<'a> {
     pub(crate) fn new(facts: Facts<'a>) -> Self {
-        let alive = facts.known_workers().filter(|worker| worker.is_alive && worker.runs_jobs);
+        let alive = facts.sample.live_workers();
         Self {
             facts,
             deaths: facts.deaths(),
@@ -166,8 +166,7 @@ impl<'a> LeaseJudge<'a> {
             return None;
         }
         let seconds = (now - lease.run.not_before?).as_seconds_f64();
-        let recorded = self.facts.sample.activity.attempts.value();
-        let waited_s = recorded.and_then(|all| all.of_type(&lease.job_type)?.longest_wait_s).unwrap_or(0.0);
+        let waited_s = self.facts.flow_of(&lease.job_type).longest_wait_s.unwrap_or(0.0);
         let waited_s = waited_s.max(self.facts.wait_limit(Some(&lease.job_type)));
         let long =
             LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive, lacks_heartbeat };
@@ -196,7 +195,7 @@ impl<'a> LeaseJudge<'a> {
             limit = RunLimit { seconds: BESIDE_OTHERS_S, basis: Basis::OtherJobs };
         }
         // Too few runs to call them usual still show that a type may take that long.
-        if let Some((longest_s, _)) = facts.longest_run(&lease.job_type) {
+        if let Some(longest_s) = facts.flow_of(&lease.job_type).longest_run_s {
             limit.seconds = limit.seconds.max(longest_s * 2.0);
         }
         Some(limit)

@@ -45,7 +45,7 @@ impl Facts<'_> {
         &self,
         badness: impl Fn(&WorkerRow) -> Option<f64>,
     ) -> Option<Culprit> {
-        let rated = self.workers()?.into_iter().filter_map(|worker| Some((worker, badness(worker)?)));
+        let rated = self.sample.live_reports().filter_map(|worker| Some((worker, badness(worker)?)));
         rated.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(worker, _)| Culprit::Worker(worker.name.clone()))
     }
 

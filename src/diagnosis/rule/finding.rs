@@ -170,6 +170,8 @@ pub(in crate::diagnosis) enum Gauge {
     YieldsTo(&'static str),
     /// A harm, whose level passes to the finding that it folds under. In `check`, the user's critical range replaces it.
     Harm(&'static str),
+    /// The same for a harm that no range replaces.
+    HarmWithoutFigure,
 }
 
 impl Gauge {
@@ -223,10 +225,29 @@ impl Finding {
         }
     }
 
+    /// An ignored finding is good for everybody. Only its quiet row shows what it found.
+    fn unless_ignored(&self, facts: Facts<'_>, judged: Judged) -> Judged {
+        let limits = &facts.sample.ways.limits;
+        let mut owners = limits.iter().filter(|own| own.ignores(self.name)).peekable();
+        if judged.verdict == Verdict::Good || owners.peek().is_none() {
+            return judged;
+        }
+        let mut rest = match owners.any(|own| own.job_type.is_none()) {
+            true => Judged::good("ignored"),
+            false => facts.without_ignored(self.name, self.judge),
+        };
+        if judged.verdict == Verdict::Bad
+            && (rest.verdict != Verdict::Bad || rest.culprits != judged.culprits)
+        {
+            rest.ignored = Some(Box::new(judged));
+        }
+        rest
+    }
+
     /// The verdict if the table is a queue, which a guess may leave in doubt.
     pub(in crate::diagnosis) fn judge_as_queue(&self, facts: Facts<'_>) -> Judged {
         let anew = || {
-            let judged = (self.judge)(facts);
+            let judged = self.unless_ignored(facts, (self.judge)(facts));
             if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
         };
         match (facts.staleness(), facts.memo) {
@@ -264,7 +285,7 @@ impl Finding {
     }
 
     pub(in crate::diagnosis) fn is_harm(&self) -> bool {
-        matches!(self.gauge, Gauge::Harm(_))
+        matches!(self.gauge, Gauge::Harm(_) | Gauge::HarmWithoutFigure)
     }
 
     /// Ok while it's pending, and critical if it explains a harm. Its alert always has the finding's own level.
@@ -341,6 +362,8 @@ pub struct Judged {
     pub(in crate::diagnosis) gap: Option<Gap>,
     /// Replaces the finding's level.
     pub(in crate::diagnosis) level: Option<Level>,
+    /// What it would say without the user's `ignore`.
+    pub(in crate::diagnosis) ignored: Option<Box<Judged>>,
 }
 
 /// A reason for having no verdict that a healthy queue can have, too.
@@ -374,6 +397,7 @@ impl Judged {
             culprits: Vec::new(),
             gap: None,
             level: None,
+            ignored: None,
         }
     }
 
@@ -421,12 +445,15 @@ impl Judged {
 
     /// Verdict for a reading without a current value. An old value is never judged.
     pub(in crate::diagnosis) fn unread<T>(reading: &Reading<T>) -> Self {
-        match reading.trouble() {
-            Some(Trouble::NotApplicable(why)) => Self::not_applicable(why),
-            Some(Trouble::Skipped(why)) => Self::skipped(why),
-            Some(why @ Trouble::NoPrivilege) => Self::unknown(why.to_string()).with_gap(Gap::NoPrivilege),
-            Some(why) => Self::unknown(why.to_string()),
-            None => Self::unknown("not read yet"),
+        reading.trouble().map_or_else(|| Self::unknown("not read yet"), Self::lacking)
+    }
+
+    pub(in crate::diagnosis) fn lacking(why: &Trouble) -> Self {
+        match why {
+            Trouble::NotApplicable(why) => Self::not_applicable(why),
+            Trouble::Skipped(why) => Self::skipped(why),
+            Trouble::NoPrivilege => Self::unknown(why.to_string()).with_gap(Gap::NoPrivilege),
+            _ => Self::unknown(why.to_string()),
         }
     }
 

@@ -23,6 +23,8 @@ pub(crate) struct Summary {
     /// The failed jobs that a retry from this row would take.
     pub failed: Option<JobMatch>,
     pub step: Step,
+    /// Whether it keeps the level of its finding, although another row of that explains a harm.
+    pub is_harmless: bool,
 }
 
 /// The safe next step.

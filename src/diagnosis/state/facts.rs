@@ -129,17 +129,9 @@ impl<'a> Facts<'a> {
         done.map_or_else(|| "—".to_owned(), |done| format!("{mark}{}", rate(done)))
     }
 
-    /// Live workers: their heartbeat is recent, and their session isn't known to have ended.
-    pub(in crate::diagnosis) fn workers(&self) -> Option<Vec<&'a WorkerRow>> {
-        let at = self.sample.taken_at;
-        Some(self.sample.workers.current()?.iter().filter(|w| w.is_alive(at)).collect())
-    }
-
-    /// Whether this is somebody else's queue, whose workers don't report to pgwake.
-    pub(in crate::diagnosis) fn reports_no_workers(&self) -> bool {
-        let workers = &self.sample.workers;
-        matches!(workers.trouble(), Some(Trouble::NotApplicable(_)))
-            || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
+    /// What the live workers report about themselves, or why that isn't known.
+    pub(in crate::diagnosis) fn reports(&self) -> Result<Vec<&'a WorkerRow>, &'a Trouble> {
+        self.sample.workers.trouble().map_or_else(|| Ok(self.sample.live_reports().collect()), Err)
     }
 
     /// Number of unexpired leases, excluding leftovers and leases of workers known to be dead.

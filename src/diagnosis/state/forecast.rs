@@ -1,8 +1,9 @@
 //! When a backlog that shrinks will be gone.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{RATE_NOISE, STOPPED_AFTER_S};
-use crate::model::Quality;
+use crate::diagnosis::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG, STOPPED_AFTER_S};
+use crate::model::{Quality, TypeCount};
+use crate::text::ago;
 
 impl Facts<'_> {
     /// `empty in ~3m`. `None` unless the backlog shrinks.
@@ -26,6 +27,38 @@ impl Facts<'_> {
         let is_noise = !self.trend.is_long && self.sample.counts.ready.exact_value().is_some();
         let by_seconds = if is_noise { None } else { self.empty_in_s() };
         by_seconds.into_iter().chain(by_minutes).min_by(f64::total_cmp)
+    }
+
+    /// Whether the backlog will last for longer than a job may wait, at the pace at which jobs get done.
+    pub(in crate::diagnosis) fn has_long_backlog(&self) -> bool {
+        let jobs = self.awaited_ready().unwrap_or(0);
+        let Some(done) = self.trend.now.done.filter(|done| *done > 0.0) else { return false };
+        let mut seconds = jobs as f64 / done;
+        // Many jobs that each wait only a moment are no backlog, however slowly their number falls.
+        if self.oldest() > self.shortest_patience(None) {
+            seconds = seconds.max(self.empty_in_s().unwrap_or(0.0));
+        }
+        let limit_s = self.wait_limit(self.main_type().map(|of| of.job_type.as_str()));
+        jobs >= LARGE_BACKLOG && !self.sample.flow.done.is_bound() && seconds > limit_s
+    }
+
+    /// The type of most ready jobs.
+    fn main_type(&self) -> Option<&TypeCount> {
+        let all: u64 = self.ready_types().map(|of| of.jobs).sum();
+        self.ready_types()
+            .find(|of| of.jobs >= SMALLEST_BACKLOG && of.jobs * 2 > all && !of.job_type.is_empty())
+    }
+
+    /// `50,000 ready, the oldest for 40s · mostly letter, from 40s ago`.
+    pub(in crate::diagnosis) fn about_backlog(&self) -> String {
+        let mut text = self.waiting();
+        if let Some(of) = self.main_type() {
+            text += &format!(" · mostly {}", of.job_type);
+            if of.edge.is_some() {
+                text += &format!(", from {}", ago(self.wait_of(of).min(self.oldest())));
+            }
+        }
+        text
     }
 
     fn empty_in_s(&self) -> Option<f64> {

@@ -58,7 +58,7 @@ impl Facts<'_> {
                 continue;
             }
             let held_s = lease.known_run_s(self.sample.taken_at).unwrap_or(0.0);
-            let by_past = self.longest_run(&lease.job_type).map_or(0.0, |(seconds, _)| seconds * 2.0);
+            let by_past = self.flow_of(&lease.job_type).longest_run_s.map_or(0.0, |seconds| seconds * 2.0);
             // A limit for the whole queue says nothing about a job that has only just begun.
             let by_limit =
                 if held_s > JUST_NOW_S { self.run_limit(&lease.job_type).unwrap_or(0.0) } else { 0.0 };

@@ -2,9 +2,7 @@
 
 use super::facts::Facts;
 use crate::config::Thresholds;
-use crate::diagnosis::constants::{
-    FAR_LONGER, RECORDED_RUNS, SEEN_RUNS, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT,
-};
+use crate::diagnosis::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT};
 use crate::model::{Lease, TypeCount};
 
 /// The wait that's closest to its limit, or furthest beyond it.
@@ -75,39 +73,8 @@ impl<'a> Facts<'a> {
         self.patience(job_type, Some(0.0))
     }
 
-    /// The longest time that a job of this type took lately, and whether enough of them ran to call that usual.
-    pub(in crate::diagnosis) fn longest_run(&self, job_type: &str) -> Option<(f64, bool)> {
-        let activity = &self.sample.activity;
-        let recorded = activity.attempts.value().and_then(|attempts| attempts.of_type(job_type));
-        let seen = activity.pace.iter().flat_map(|pace| &pace.runs).find(|runs| runs.job_type == job_type);
-        let is_usual = recorded.is_some_and(|of| of.runs >= RECORDED_RUNS)
-            || seen.is_some_and(|seen| seen.runs >= SEEN_RUNS);
-        let all =
-            recorded.and_then(|of| of.longest_run_s).into_iter().chain(seen.map(|seen| seen.longest_s));
-        Some((all.max_by(f64::total_cmp)?, is_usual))
-    }
-
     pub(crate) fn usual_run(&self, job_type: &str) -> Option<f64> {
-        if let Some((seconds, true)) = self.longest_run(job_type) {
-            return Some(seconds);
-        }
-        // Where finished jobs have no start, none has run for longer than from its due time to its end.
-        let recorded = self.sample.activity.attempts.value()?.of_type(job_type)?;
-        if recorded.runs > 0 || recorded.outcomes.last_minute.succeeded < RECORDED_RUNS {
-            return None;
-        }
-        recorded.longest_wait_s.filter(|seconds| *seconds > 0.0)
-    }
-
-    /// Whether enough jobs of any type have ended to show that jobs do end here.
-    pub(in crate::diagnosis) fn has_any_past(&self) -> bool {
-        let activity = &self.sample.activity;
-        let mut recorded = activity.attempts.value().into_iter().flat_map(|attempts| &attempts.types);
-        let seen: u64 = activity.pace.iter().flat_map(|pace| &pace.runs).map(|seen| seen.runs).sum();
-        // A table may have the ends of jobs without their starts.
-        seen >= SEEN_RUNS
-            || recorded
-                .any(|of| of.runs >= RECORDED_RUNS || of.runs == 0 && of.outcomes.last_success_s.is_some())
+        self.flow_of(job_type).usual_run_s
     }
 
     pub(in crate::diagnosis) fn run_limit(&self, job_type: &str) -> Option<f64> {
@@ -127,7 +94,8 @@ impl<'a> Facts<'a> {
 
     /// The same for a job that keeps others waiting. Then a single earlier run is enough to compare with.
     pub(in crate::diagnosis) fn overlong_for_others(&self, job_type: &str) -> Option<f64> {
-        let by_past = || Some((self.longest_run(job_type)?.0 * FAR_LONGER).max(self.shortest_long_run()));
+        let by_past =
+            || Some((self.flow_of(job_type).longest_run_s? * FAR_LONGER).max(self.shortest_long_run()));
         self.run_limit(job_type).or_else(by_past)
     }
 
@@ -135,7 +103,6 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn lock_limit(&self, held_s: f64) -> f64 {
         let read_at = self.backlog.and_then(|backlog| backlog.ready.at());
         let read_ago_s = read_at.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
-        let attempts = self.sample.activity.attempts.value();
         let mut limits = Vec::new();
         for of in self.ready_types() {
             // Figures from before the lock may lack its job. The two ages may be measured a second apart.
@@ -144,7 +111,7 @@ impl<'a> Facts<'a> {
             }
             let mut limit = self.wait_limit(Some(&of.job_type));
             // Without a start time, the recorded wait includes the run.
-            if let Some(usual_s) = attempts.and_then(|all| all.of_type(&of.job_type)?.longest_wait_s) {
+            if let Some(usual_s) = self.flow_of(&of.job_type).longest_wait_s {
                 limit = limit.min((usual_s * FAR_LONGER).max(self.shortest_long_run()));
             }
             limits.push(self.run_limit(&of.job_type).unwrap_or(limit));

@@ -2,8 +2,7 @@
 
 use super::facts::Facts;
 use crate::diagnosis::constants::POLL_SLACK_S;
-use crate::model::{LibraryWorker, WorkerSessions};
-use crate::text::{age, ago, counted};
+use crate::text::age;
 
 #[derive(Clone, Copy, Debug)]
 pub(in crate::diagnosis) struct Standstill {
@@ -68,64 +67,12 @@ impl<'a> Facts<'a> {
         self.oldest_free() > patience && is_unseen && watched_s.is_some_and(|watched| watched < patience)
     }
 
-    /// The processes in the library's table that run jobs. `None` if it has no such table.
-    pub(in crate::diagnosis) fn library_workers(&self) -> Option<Vec<&'a LibraryWorker>> {
-        Some(self.sample.library_workers.current()?.iter().filter(|w| w.role.is_none()).collect())
-    }
-
-    pub(in crate::diagnosis) fn live_library_workers(&self) -> Option<Vec<&'a LibraryWorker>> {
-        let mut workers = self.library_workers()?;
-        workers.retain(|worker| worker.is_alive(self.sample.taken_at));
-        Some(workers)
-    }
-
-    pub(in crate::diagnosis) fn worker_sessions(&self) -> Option<WorkerSessions> {
-        self.sample.activity.sessions.current().copied()
-    }
-
-    /// What's known about the workers, or why nothing is.
-    pub(in crate::diagnosis) fn about_workers(&self) -> String {
-        let at = self.sample.taken_at;
-        let own = self.workers().unwrap_or_default();
-        if let Some(newest) = own.iter().map(|worker| worker.seen_at).max() {
-            return format!("the last report of a worker was {}", ago((at - newest).as_seconds_f64()));
-        }
-        let live = self.live_library_workers().unwrap_or_default();
-        if let Some(newest) = live.iter().map(|worker| worker.silent_s(at)).min_by(f64::total_cmp) {
-            let workers = counted(live.len() as u64, "worker");
-            return format!("{workers} on record, the last heartbeat was {}", ago(newest));
-        }
-        let unrecorded = match (&self.sample.ways.library, self.sample.library_workers.is_current()) {
-            (_, true) => "no worker sends heartbeats".to_owned(),
-            (Some(library), _) if self.sample.library_workers.is_unread() => {
-                match self.sample.activity.leader.current() {
-                    Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
-                    Some(None) => format!("{library} has no leader"),
-                    None => format!("{library} doesn't record its workers here"),
-                }
-            }
-            (Some(_), _) => "the library's workers can't be read".to_owned(),
-            (None, _) => "no worker reports to pgwake".to_owned(),
-        };
-        match self.worker_sessions().filter(|sessions| sessions.workers > 0) {
-            Some(sessions) => {
-                format!("{unrecorded}, but {} may belong to a worker", counted(sessions.workers, "session"))
-            }
-            None => unrecorded,
-        }
-    }
-
-    /// Whether the library's workers elect a leader, and there is none.
-    pub(in crate::diagnosis) fn lacks_leader(&self) -> bool {
-        self.sample.activity.leader.current() == Some(&None)
-    }
-
     /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
     pub(in crate::diagnosis) fn about_on_demand(&self) -> String {
         let is_unseen = self.sample.ways.may_disconnect
             && self.reports_no_workers()
-            && self.library_workers().is_none()
-            && self.worker_sessions().is_none_or(|sessions| sessions.workers == 0);
+            && !self.sample.library_workers.is_current()
+            && !self.has_worker_session();
         if !is_unseen || self.standstill().is_none() || self.starts_on_demand(self.lateness().job_type) {
             return String::new();
         }

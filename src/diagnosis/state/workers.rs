@@ -1,58 +1,163 @@
-//! One list of the workers on record, from pgwake's reports and from the library's heartbeats.
+//! What the records and the sessions say about the workers: who is dead, who serves what, and who is idle.
 
-use std::collections::{BTreeMap, HashSet};
-
-use chrono::{DateTime, Utc};
+use std::collections::HashSet;
 
 use super::facts::Facts;
-use crate::diagnosis::constants::RECENT_REPORT_S;
-
-#[derive(Clone, Copy, Debug)]
-pub(in crate::diagnosis) struct KnownWorker<'a> {
-    pub name: &'a str,
-    pub seen_at: DateTime<Utc>,
-    pub is_alive: bool,
-    /// It may have worked for this many seconds after its last heartbeat.
-    pub unseen_s: f64,
-    /// A supervisor or a scheduler doesn't.
-    pub runs_jobs: bool,
-}
+use crate::diagnosis::constants::{AFTER_THE_STOP, JUST_NOW_S};
+use crate::model::{BudgetState, KnownWorker, Trouble, WorkerSessions};
+use crate::text::{age, ago, counted};
 
 impl<'a> Facts<'a> {
-    /// A name that has several rows is alive if one of them is.
-    pub(in crate::diagnosis) fn known_workers(&self) -> impl Iterator<Item = KnownWorker<'a>> + use<'a> {
-        let now = self.sample.taken_at;
-        let mut rows = Vec::new();
-        for w in self.sample.workers.current().into_iter().flatten() {
-            rows.push(KnownWorker {
-                name: &w.name,
-                seen_at: w.seen_at,
-                is_alive: w.is_alive(now),
-                unseen_s: RECENT_REPORT_S,
-                runs_jobs: true,
-            });
+    /// Names that have only rows of dead workers.
+    pub(in crate::diagnosis) fn gone_names(&self) -> HashSet<&'a str> {
+        let mut gone: HashSet<&str> = self.sample.known_workers().map(|worker| worker.name).collect();
+        for worker in self.sample.known_workers().filter(|worker| worker.is_alive) {
+            gone.remove(worker.name);
         }
-        for w in self.sample.library_workers.current().into_iter().flatten() {
-            rows.push(KnownWorker {
-                name: &w.name,
-                seen_at: w.seen_at,
-                is_alive: w.is_alive(now),
-                unseen_s: w.dead_after_s,
-                runs_jobs: w.role.is_none(),
-            });
-        }
-        let mut by_name = BTreeMap::new();
-        for row in rows {
-            let known = by_name.entry(row.name).or_insert(row);
-            known.is_alive |= row.is_alive;
-            known.runs_jobs |= row.runs_jobs;
-            known.seen_at = known.seen_at.max(row.seen_at);
-        }
-        by_name.into_values()
+        gone
     }
 
-    /// Workers that once sent heartbeats but are now dead.
-    pub(in crate::diagnosis) fn gone_names(&self) -> HashSet<&'a str> {
-        self.known_workers().filter(|worker| !worker.is_alive).map(|worker| worker.name).collect()
+    /// The worker, or the process with this role, that sent the last heartbeat.
+    pub(in crate::diagnosis) fn last_seen(&self, role: Option<&str>) -> Option<KnownWorker<'a>> {
+        self.sample.known_workers().filter(|worker| worker.role == role).max_by_key(|worker| worker.seen_at)
+    }
+
+    /// Whether a live worker has sent a heartbeat within this many seconds.
+    pub(in crate::diagnosis) fn has_heartbeat_within(&self, seconds: f64) -> bool {
+        self.sample.live_workers().any(|worker| worker.silent_s < seconds)
+    }
+
+    /// Why a worker could die without a trace.
+    pub(in crate::diagnosis) fn why_deaths_are_unseen(&self) -> Option<&'a Trouble> {
+        if self.sample.library_workers.is_current() || self.sample.ways.leases_follow_heartbeats() {
+            return None;
+        }
+        self.sample.workers.trouble()
+    }
+
+    pub(in crate::diagnosis) fn are_leases_renewed(&self) -> bool {
+        !self.sample.ways.is_foreign || self.sample.ways.leases_follow_heartbeats()
+    }
+
+    /// Whether this is somebody else's queue, whose workers don't report to pgwake.
+    pub(super) fn reports_no_workers(&self) -> bool {
+        let workers = &self.sample.workers;
+        matches!(workers.trouble(), Some(Trouble::NotApplicable(_)))
+            || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
+    }
+
+    pub(super) fn worker_sessions(&self) -> Option<WorkerSessions> {
+        self.sample.activity.sessions.current().copied()
+    }
+
+    pub(super) fn has_worker_session(&self) -> bool {
+        self.worker_sessions().is_some_and(|sessions| sessions.workers > 0)
+    }
+
+    /// Whether the library's workers elect a leader, and there is none.
+    pub(super) fn lacks_leader(&self) -> bool {
+        self.sample.activity.leader.current() == Some(&None)
+    }
+
+    /// Whether the workers are known to be gone or throttled, to poll, or to take only some types.
+    pub(in crate::diagnosis) fn is_none_ready_to_claim(&self) -> bool {
+        let mut reports = self.sample.live_reports();
+        !self.reports_no_workers()
+            && !reports.any(|w| w.budget != BudgetState::Waiting && !w.uses_sql() && w.types.is_empty())
+    }
+
+    /// Says so if workers are alive, and all of them say that they serve other types or queues.
+    pub(in crate::diagnosis) fn why_unserved(&self, job_type: &str) -> Option<String> {
+        let live: Vec<KnownWorker<'_>> = self.sample.live_workers().collect();
+        if live.iter().any(|worker| worker.serves(job_type) != Some(false)) {
+            return None;
+        }
+        Some(match live.first()?.report() {
+            Some(_) => "no worker claims this type".to_owned(),
+            None => format!("{} alive, but none serves this queue", counted(live.len() as u64, "worker")),
+        })
+    }
+
+    /// The evidence that workers are there and idle, and that they leave the due jobs alone.
+    pub(in crate::diagnosis) fn why_probably_unserved(&self) -> Option<String> {
+        let still = self.standstill()?;
+        let sessions = self.worker_sessions()?;
+        // The row of a worker that has stopped may count as alive for a while.
+        let is_served = self.sample.live_workers().any(|worker| {
+            worker.silent_s < still.seconds
+                && self.ready_types().any(|of| worker.serves(&of.job_type) == Some(true))
+        });
+        let are_all_dead =
+            self.sample.library_workers.is_current() && self.sample.live_workers().count() == 0;
+        if !still.is_proven
+            || is_served
+            || are_all_dead
+            || !self.reports_no_workers()
+            || self.at_work() > Some(0)
+        {
+            return None;
+        }
+        let read_at = self.sample.activity.sessions.at()?;
+        let idle_s = sessions.last_active.map(|at| (read_at - at).as_seconds_f64());
+        let still_s = still.seconds - (self.sample.taken_at - read_at).as_seconds_f64();
+        let lately_s = (still_s * AFTER_THE_STOP).min(self.poll_patience(None).max(JUST_NOW_S));
+        if idle_s.is_some_and(|idle| idle < lately_s) {
+            return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
+        }
+        if sessions.ended.is_some_and(|ended| ended.has_successor) {
+            return Some(format!(
+                "no job has started for {}, since new sessions replaced others",
+                age(still.seconds)
+            ));
+        }
+        None
+    }
+
+    /// What's known about the workers, or why nothing is.
+    pub(in crate::diagnosis) fn about_workers(&self) -> String {
+        if let Some(newest) = self.sample.live_workers().max_by_key(|worker| worker.seen_at) {
+            let workers = counted(self.sample.live_workers().count() as u64, "worker");
+            return match newest.report() {
+                Some(_) => format!("the last report of a worker was {}", ago(newest.silent_s)),
+                None => format!("{workers} on record, the last heartbeat was {}", ago(newest.silent_s)),
+            };
+        }
+        let unrecorded = match (&self.sample.ways.library, self.sample.library_workers.is_current()) {
+            (_, true) => "no worker sends heartbeats".to_owned(),
+            (Some(library), _) if self.sample.library_workers.is_unread() => {
+                match self.sample.activity.leader.current() {
+                    Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
+                    Some(None) => format!("{library} has no leader"),
+                    None => format!("{library} doesn't record its workers here"),
+                }
+            }
+            (Some(_), _) => "the library's workers can't be read".to_owned(),
+            (None, _) => "no worker reports to pgwake".to_owned(),
+        };
+        match self.worker_sessions().filter(|sessions| sessions.workers > 0) {
+            Some(sessions) => {
+                format!("{unrecorded}, but {} may belong to a worker", counted(sessions.workers, "session"))
+            }
+            None => unrecorded,
+        }
+    }
+
+    /// The process that should make scheduled jobs ready.
+    pub(in crate::diagnosis) fn mover(&self) -> Option<KnownWorker<'a>> {
+        self.last_seen(Some(self.sample.ways.mover.as_ref()?.role.as_deref()?))
+    }
+
+    /// `the dispatcher makes such jobs ready, and none is running`.
+    pub(in crate::diagnosis) fn about_mover(&self) -> String {
+        let Some(mover) = &self.sample.ways.mover else { return "nothing has made them ready".to_owned() };
+        let state = match self.mover() {
+            Some(last) => format!(", and was last seen {}", ago(last.silent_s)),
+            None if mover.role.is_some() && self.sample.library_workers.is_current() => {
+                ", and none is running".to_owned()
+            }
+            None if self.lacks_leader() => ", and there is no leader".to_owned(),
+            None => String::new(),
+        };
+        format!("{} makes such jobs ready{state}", mover.name)
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use crate::diagnosis::Tracker;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::health::Answer;
-use crate::diagnosis::assessment::ranking::problems_among;
+use crate::diagnosis::assessment::ranking::{ignored, problems_among};
 use crate::diagnosis::findings::oldest_ready;
 use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use crate::diagnosis::rule::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
@@ -42,7 +42,7 @@ const REPORTS: &str = "workers' reports";
 #[derive(Default)]
 pub(in crate::diagnosis) struct Problems {
     pub all: Vec<(Level, String)>,
-    /// Suspicions that are too young for an alarm. An OK line names them.
+    /// Suspicions that are too young for an alarm, and ignored findings. An OK line names them.
     pub pending: Vec<String>,
     /// Reasons already reported. If a table can't be read, all its figures are unknown for the same reason.
     reasons: BTreeSet<String>,
@@ -155,7 +155,7 @@ fn is_replaced(finding: &Finding, facts: Facts<'_>, ranges: &Ranges) -> bool {
             (has(&ranges.warning, figure) || has(&ranges.critical, figure))
                 && Figure::find(figure).is_some_and(|figure| (figure.read)(sample).is_current())
         }
-        Gauge::Explains(_) | Gauge::None => false,
+        Gauge::Explains(_) | Gauge::HarmWithoutFigure | Gauge::None => false,
     }
 }
 
@@ -187,6 +187,9 @@ fn check_findings(
         } else {
             problems.all.push((finding.level_for(judged), text));
         }
+    }
+    for (finding, judged) in ignored(facts) {
+        problems.pending.push(format!("{}: {} (ignored)", sample.queue, finding.title_for(&judged)));
     }
     // The figure itself says why it's unknown.
     for finding in FINDINGS.iter().filter(|finding| counts(finding) && !finding.rates(OLDEST)) {
@@ -247,8 +250,10 @@ fn check_figure(
             // The findings know which jobs are leftovers, and whether a backlog is being worked off.
             let is_judged = figure.name == OLDEST
                 && oldest_ready::FINDING.judge(facts).verdict.why_unjudged().is_none();
+            let is_ignored =
+                FINDINGS.iter().any(|f| f.figure == Some(figure.name) && f.judge(facts).ignored.is_some());
             let [warning, critical] =
-                if is_judged { [own_warning, own_critical] } else { [warning, critical] };
+                if is_judged || is_ignored { [own_warning, own_critical] } else { [warning, critical] };
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
                 problems.all.push((

@@ -3,5 +3,6 @@
 pub(crate) mod blamed;
 pub mod check;
 pub(crate) mod queue_row;
+mod quieting;
 pub mod runbook;
 pub mod why_job_waits;

@@ -14,7 +14,8 @@ use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::{StopsClaims, Verdict};
 use crate::diagnosis::state::facts::{Facts, describe_locker};
 use crate::model::{
-    Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
+    Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRecord,
+    WorkerRow,
 };
 use crate::text::{age, ago, count, counted};
 
@@ -113,7 +114,7 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>) -> Why {
 fn explain_scheduled(job: &JobFacts, facts: Facts<'_>) -> Why {
     let text = match job.row.due.map(|due| (due - facts.sample.taken_at).as_seconds_f64()) {
         Some(left) if scheduled_overdue::is_late(facts, -left) => {
-            let text = format!("it's {} overdue · {}", age(-left), scheduled_overdue::about_mover(facts));
+            let text = format!("it's {} overdue · {}", age(-left), facts.about_mover());
             return because(scheduled_overdue::FINDING.name, text);
         }
         Some(left) => format!("it's due in {}", age(left)),
@@ -192,7 +193,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     let holder = &lease.holder;
     let held = facts.held_s(lease).map_or_else(String::new, |s| format!(" for {}", age(s)));
     let locked = format!("locked by {holder}{held}");
-    if let Some(why) = no_worker::why_probably(facts).filter(|_| facts.reports_no_workers()) {
+    if let Some(why) = facts.why_probably_no_worker() {
         return because(
             no_worker::FINDING.name,
             format!("{locked}, but there's probably no worker: {why}"),
@@ -205,17 +206,17 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
         );
     }
     let ways = &facts.sample.ways;
-    let is_own =
-        !ways.is_foreign || facts.workers().is_some_and(|all| all.iter().any(|w| w.name == *holder));
-    let worker = facts.live_library_workers().into_iter().flatten().find(|w| w.name == *holder);
-    if is_own || worker.is_some_and(|worker| worker.silent_s(now) < JUST_SEEN_S) {
+    let worker = facts.sample.live_workers().find(|w| w.name == holder);
+    if !ways.is_foreign
+        || worker.is_some_and(|worker| worker.report().is_some() || worker.silent_s < JUST_SEEN_S)
+    {
         return because("running", format!("{holder} is running it"));
     }
     if let Some(silent_s) = lease.silent_s(now) {
         return because("running", format!("{locked}; its last heartbeat was {}", ago(silent_s)));
     }
-    let sign_of_life = match (worker, lease.expires) {
-        (Some(worker), _) => format!(
+    let sign_of_life = match (worker.map(|worker| worker.record), lease.expires) {
+        (Some(WorkerRecord::Heartbeat(worker)), _) => format!(
             "its last heartbeat was {}, and it counts as dead after {}",
             ago(worker.silent_s(now)),
             age(worker.dead_after_s)
@@ -290,7 +291,7 @@ fn find_blocker(facts: Facts<'_>) -> (Option<Why>, Vec<String>) {
 
 fn is_claimed_by_none(job_type: &str, facts: Facts<'_>) -> Option<Why> {
     let claims = |w: &WorkerRow| w.may_claim(job_type);
-    let workers = facts.workers().filter(|all| !all.is_empty() && !all.iter().any(|w| claims(w)))?;
+    let workers = facts.reports().ok().filter(|all| !all.is_empty() && !all.iter().any(|w| claims(w)))?;
     let gone = facts.sample.workers.current()?.iter().filter(|w| claims(w)).map(|w| w.seen_at).max();
     let since = gone.map_or_else(String::new, |at| {
         let seconds = (facts.sample.taken_at - at).as_seconds_f64();

@@ -15,8 +15,6 @@ const ONE_BATCH_S: f64 = 2.0;
 const STEADY_SAMPLES: u32 = 5;
 /// Most attempts fail if there are this many failures for each success.
 const MOST: f64 = 1.5;
-/// The same for a quarter of the attempts.
-const QUARTER: f64 = 1.0 / 3.0;
 /// A job with more tries than this may only have been put off.
 const MOST_TRIES: i64 = 5;
 /// This many successes show how long a run usually takes.
@@ -134,6 +132,11 @@ impl Ends {
         }
     }
 
+    /// About this many jobs succeeded since the sample before.
+    pub(in crate::estimate) fn just_succeeded(&self) -> Option<f64> {
+        self.steps.back().map(|step| step.gone - step.retry_rows)
+    }
+
     fn note_types(&mut self, sample: &Sample) {
         let at = sample.taken_at;
         self.types.retain(|_, seen| (at - seen.at).as_seconds_f64() < Attempts::LATELY_S);
@@ -199,21 +202,11 @@ impl Ends {
             watched_s: self.sum(f64::INFINITY).seconds.floor(),
             last_minute: minute.ends(),
             arrived: minute.inserted as u64,
-            failing: self.failing_spell(MOST),
-            one_type_failing: self.spell_of_one_type(sample),
+            failing: self.failing_spell(),
+            one_type_failing: None,
+            lately: self.sum(f64::INFINITY).ends(),
             unfinished: self.pile(sample),
         }
-    }
-
-    /// A job that's gone has no type. So the type's share of failures is unknown, but higher than the queue's.
-    fn spell_of_one_type(&self, sample: &Sample) -> Option<FailingSpell> {
-        let attempts = sample.activity.attempts.current()?;
-        let failing = attempts.only_failing_type()?;
-        let others_run = self.types.keys().any(|name| *name != failing.job_type);
-        if attempts.has_successes || attempts.all.retrying > 0 || !others_run {
-            return None;
-        }
-        self.failing_spell(QUARTER)
     }
 
     /// Goes back to the last job that left, and compares the time since with the runs before.
@@ -247,8 +240,8 @@ impl Ends {
             .then_some(FailingSpell { seconds: pile.seconds.round(), ends })
     }
 
-    /// Goes back in time for as long as there were this many failures for each success.
-    fn failing_spell(&self, ratio: f64) -> Option<FailingSpell> {
+    /// Goes back in time for as long as most attempts failed.
+    fn failing_spell(&self) -> Option<FailingSpell> {
         let mut sum = Step::default();
         let mut spell = None;
         let mut last_failure_s = None;
@@ -265,7 +258,7 @@ impl Ends {
             if sum.seconds < SHORTEST_SPELL_S {
                 continue;
             }
-            if ends.succeeded as f64 * ratio > sum.failed_attempts {
+            if ends.succeeded as f64 * MOST > sum.failed_attempts {
                 break;
             }
             let is_steady = samples >= STEADY_SAMPLES || sum.inserted * 2.0 >= sum.failed_attempts;
@@ -330,13 +323,6 @@ mod tests {
             Tally { succeeded: 0, failed: 20 }
         );
         assert_eq!(failing_invoices("mail", 3, (3, 1)).failing, None);
-    }
-
-    #[test]
-    fn one_type_fails_if_its_failures_are_many_and_others_have_none() {
-        assert!(failing_invoices("mail", 1, (3, 1)).one_type_failing.is_some());
-        assert_eq!(failing_invoices("mail", 1, (10, 1)).one_type_failing, None);
-        assert_eq!(failing_invoices("invoice", 1, (3, 1)).one_type_failing, None);
     }
 
     #[test]

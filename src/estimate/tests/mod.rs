@@ -1,5 +1,6 @@
 //! Seeded properties of the estimator and the judge together, on a model of a queue.
 
+mod days;
 mod model;
 
 use crate::diagnosis::Level;

@@ -5,11 +5,11 @@ use std::collections::HashMap;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::config::Thresholds;
-use crate::diagnosis::Watch;
 use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::{Level, Watch};
 use crate::estimate::{Counted, Estimator, FirstJobs, Followed};
 use crate::model::{Attempts, JobState, Lease, Reading, Sample, Trouble};
-use crate::queue::{FirstJob, FoundJob};
+use crate::queue::{EndedJobs, EndsOfType, FirstJob, FoundJob, JobEnd, JobResult};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Workers {
@@ -19,6 +19,8 @@ pub enum Workers {
     Crash,
     /// The same in a library that puts the job back under a new id.
     CrashWithNewIds,
+    /// Every job of this type fails for good.
+    Fail(&'static str),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +40,12 @@ struct Job {
     started: Option<i64>,
 }
 
+struct End {
+    at: i64,
+    job_type: &'static str,
+    result: JobResult,
+}
+
 pub struct Model {
     pub now: i64,
     pub workers: Workers,
@@ -50,6 +58,12 @@ pub struct Model {
     forgotten: usize,
     done: HashMap<i64, i64>,
     last_done: Option<i64>,
+    /// Oldest first.
+    ends: Vec<End>,
+    failed: u64,
+    ends_read_at: Option<i64>,
+    /// One job in this many fails anyway.
+    pub fails_one_in: Option<u32>,
     last_id: i64,
     estimator: Estimator,
     watch: Watch,
@@ -72,6 +86,10 @@ impl Model {
             forgotten: 0,
             done: HashMap::new(),
             last_done: None,
+            ends: Vec::new(),
+            failed: 0,
+            ends_read_at: None,
+            fails_one_in: None,
             last_id: 0,
             estimator: Estimator::default(),
             watch: Watch::new(Thresholds::default(), 30.0),
@@ -96,6 +114,10 @@ impl Model {
     /// Lets time pass until the next sample, which may be late or follow some missing ones.
     pub fn step(&mut self) -> Diagnosis {
         let seconds = if self.random.u8(..20) == 0 { 12 } else { self.random.i64(3..=6) };
+        self.step_by(seconds)
+    }
+
+    pub fn step_by(&mut self, seconds: i64) -> Diagnosis {
         for _ in 0..seconds {
             self.now += 1;
             self.work();
@@ -104,11 +126,48 @@ impl Model {
             }
         }
         let mut sample = self.count();
-        let followed = self.follow();
+        let followed = Followed { ended_jobs: self.ended_jobs(), ..self.follow() };
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
         self.watch.observe(&sample, None);
         self.sample = sample;
         self.watch.diagnose(&self.sample)
+    }
+
+    /// pgwake forgets all that it has seen.
+    pub fn restart(&mut self) {
+        self.estimator = Estimator::default();
+        self.watch = Watch::new(Thresholds::default(), 30.0);
+        self.ends_read_at = None;
+    }
+
+    pub fn pages(&self) -> bool {
+        self.watch
+            .alerts("jobs")
+            .into_iter()
+            .any(|(alert, state)| alert.level == Level::Critical && state.phase.is_firing())
+    }
+
+    fn ended_jobs(&mut self) -> Option<Reading<EndedJobs>> {
+        if self.failed == 0 || self.ends_read_at > Some(self.now - 30) {
+            return None;
+        }
+        self.ends_read_at = Some(self.now);
+        let newest = &self.ends[self.ends.len().saturating_sub(400)..];
+        let mut read =
+            EndedJobs { keeps_successes: self.setting.keeps_done, is_whole: true, ..EndedJobs::default() };
+        read.are_failures_cut = !self.setting.keeps_done && newest.len() < self.ends.len();
+        for name in ["common", "rare"] {
+            let mut of = EndsOfType { job_type: name.to_owned(), ..EndsOfType::default() };
+            for end in newest.iter().rev().filter(|end| end.job_type == name) {
+                of.ends.push(JobEnd {
+                    ago_s: Some((self.now - end.at) as f64),
+                    result: end.result,
+                    is_logged: true,
+                });
+            }
+            read.types.push(of);
+        }
+        Some(Reading::exact(read, at(self.now)))
     }
 
     fn arrive(&mut self) {
@@ -144,7 +203,14 @@ impl Model {
                 job.started = None;
                 return;
             }
-            if self.setting.keeps_done {
+            let job_type = if job.id % 10 == 0 { "rare" } else { "common" };
+            if self.workers == Workers::Fail(job_type)
+                || self.fails_one_in.is_some_and(|jobs| self.random.u32(..jobs) == 0)
+            {
+                self.failed += 1;
+                self.ends.push(End { at: self.now, job_type, result: JobResult::Failed });
+            } else if self.setting.keeps_done {
+                self.ends.push(End { at: self.now, job_type, result: JobResult::Succeeded });
                 self.done.insert(job.id, job.attempts);
                 self.last_done = Some(self.now);
             }
@@ -181,7 +247,8 @@ impl Model {
         let counts = &mut figures.counts;
         counts.ready = Reading::exact(ready.len() as u64, now);
         counts.running = Reading::exact(leases.len() as u64, now);
-        for count in [&mut counts.scheduled, &mut counts.expired, &mut counts.failed] {
+        counts.failed = Reading::exact(self.failed, now);
+        for count in [&mut counts.scheduled, &mut counts.expired] {
             *count = Reading::exact(0, now);
         }
         figures.vitals.oldest_ready =

@@ -83,7 +83,7 @@ fn is_cut(s: &Sample) -> bool {
 }
 
 fn alive(s: &Sample) -> Option<impl Iterator<Item = &WorkerRow>> {
-    Some(s.workers.current()?.iter().filter(|w| w.is_alive(s.taken_at)))
+    s.workers.is_current().then(|| s.live_reports())
 }
 
 fn blockers(b: &Backlog, kind: VacuumBlockerKind) -> Option<impl Iterator<Item = &VacuumBlocker>> {
@@ -154,6 +154,8 @@ pub static FAMILIES: &[Family] = &[
         .with_value(|s| s.vitals.oldest_ready.current().and(flag(s.vitals.oldest_ready.exact_value().is_none()))),
     metric("pgwake_waiting_unknown", QUEUE,
         "1 if pgwake didn't get the number or the age of the waiting jobs, so that a quiet alert proves nothing. pgwake check says why."),
+    metric("pgwake_last_success_timestamp_seconds", &["queue", "type"], "When a job of this type last succeeded, \
+        by the server's clock. Missing where that isn't known, and beyond 200 types."),
     metric("pgwake_health_unknown", QUEUE,
         "1 if pgwake didn't get what shows whether jobs start, succeed or end. It includes pgwake_waiting_unknown."),
     metric("pgwake_starts_unknown", QUEUE,

@@ -247,6 +247,13 @@ fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
     page.put_flag("pgwake_waiting_unknown", &[&s.queue], facts.blind_spot().is_some());
     page.put_flag("pgwake_health_unknown", &[&s.queue], facts.health().is_unknown());
     page.put_flag("pgwake_starts_unknown", &[&s.queue], facts.awaits_a_start());
+    for (job_type, at) in &s.activity.successes.by_type {
+        page.put(
+            "pgwake_last_success_timestamp_seconds",
+            &[&s.queue, job_type],
+            Some(at.timestamp() as f64),
+        );
+    }
     for (alert, state) in watch.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);
         if is_of_server && !is_first {

@@ -114,6 +114,7 @@ impl Queue {
                 job_type: row.clean_text(1)?.unwrap_or_default(),
                 attempts: whole(row, 2)?,
                 lost_runs: whole(row, 3)?,
+                backs_off: crate::postgres::column(row, "backs_off")?,
                 error: row.text(4)?.as_deref().map(headline).filter(|error| !error.is_empty()),
             })
         };

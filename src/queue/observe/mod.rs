@@ -14,6 +14,7 @@ mod history;
 mod inspect;
 mod job_log;
 mod last_hour;
+mod last_jobs;
 mod later_types;
 mod lease_summary;
 mod library_workers;
@@ -36,6 +37,9 @@ pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
 pub(crate) use first_jobs::{FirstJob, FoundJob};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
+#[cfg(test)]
+pub(crate) use last_jobs::JobEnd;
+pub(crate) use last_jobs::{EndedJobs, EndsOfType, FailedIds, JobResult};
 pub(crate) use lease_summary::LeaseSummary;
 pub(crate) use library_workers::Connected;
 pub(in crate::queue) use lookups::look_up;

@@ -312,7 +312,7 @@ fn not_applicable<T>(why: &str) -> Reading<T> {
 }
 
 fn has_live_report(sample: &Sample) -> bool {
-    sample.workers.current().is_some_and(|all| all.iter().any(|worker| worker.is_alive(sample.taken_at)))
+    sample.live_reports().next().is_some()
 }
 
 /// Most tables have workers that know nothing of pgwake. Then an absent or empty list of workers is normal.

@@ -25,6 +25,9 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         page.fields(all.map(|(state, jobs)| (state.word(), jobs_in(backlog, line, state, jobs))));
     }
     page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
+    if let Some(at) = ui.app.sample().and_then(|s| s.activity.successes.by_type.get(name)) {
+        page.fields([("succeeded", ago((ui.app.server_now(ui.now) - *at).as_seconds_f64().max(0.0)))]);
+    }
     let attempts = ui.app.sample().and_then(|s| s.activity.attempts.current());
     if let Some((all, of)) = attempts.and_then(|all| Some((all, all.of_type(name)?))) {
         let minute = of.outcomes.last_minute;

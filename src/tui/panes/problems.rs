@@ -47,6 +47,18 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         page.heading(&format!("As a result, {}", effect.summary.title));
         page.text(&effect.summary.evidence, Role::Text);
     }
+    if let Some(quieting) = app.finding_facts(page.ui.now).and_then(|facts| row.quieting(facts)) {
+        page.heading("If this is normal");
+        let how = if quieting.has_table {
+            "Set this in your configuration"
+        } else {
+            "Add this to your configuration"
+        };
+        page.text(&format!("{how}, and restart pgwake:"), Role::Dim);
+        for line in &quieting.lines {
+            page.text(line, Role::Text);
+        }
+    }
     summary.title.clone()
 }
 

@@ -13,7 +13,7 @@ pub(super) const INDENT: u16 = 3;
 const WIDE: u16 = 100;
 
 pub(super) struct Entry {
-    /// `None` for a problem that's over.
+    /// `None` for a problem that's over or ignored.
     pub level: Option<Level>,
     pub is_pending: bool,
     pub title: String,
@@ -50,8 +50,8 @@ impl Entry {
     ) -> Self {
         let summary = &row.summary;
         let mut head = Vec::from_iter(describe_time(ui, row, columns));
-        if row.stage == Stage::Pending {
-            head.insert(0, "pending".to_owned());
+        if matches!(row.stage, Stage::Pending | Stage::Ignored) {
+            head.insert(0, row.stage.word().to_owned());
         }
         let mut rest = Vec::new();
         if summary.damage.is_empty() {
@@ -65,7 +65,7 @@ impl Entry {
             rest.push(format!("as a result, {}", effects.join(", ")));
         }
         Self {
-            level: (row.stage != Stage::Over).then(|| row.level()),
+            level: (!row.is_quiet()).then(|| row.level()),
             is_pending: row.stage == Stage::Pending,
             title: shorten_middle(&summary.title, usize::from(columns / 2).max(36)),
             head: head.join(" · "),

@@ -205,9 +205,11 @@ select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet
 from (
 (select (t."id")::text, coalesce((t."topic")::text, ''), (t."last_error")::text, case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, false from "pgwake"."outbox" t where (t."status" = 'FAILED') order by t."id" desc limit $1)
 union all
-(select (t."id")::text, coalesce((t."topic")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
+(select (t."id")::text, coalesce((t."topic")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
 union all
-(select (t."id")::text, coalesce((t."topic")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit $1 / 2)
+(select (t."id")::text, coalesce((t."topic")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+union all
+(select (t."id")::text, coalesce((t."topic")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') limit $1) t where (t."attempts"::int8) > 0 and (t."last_error")::text <> '')
 ) f(id, kind, error, ended, waits);
 
 -- claim
@@ -1126,6 +1128,82 @@ union all
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3);
 
+-- last_jobs
+-- Times are seconds before now. $1 limit of rows from the record of attempts, $2 limit of types.
+with logged as materialized (
+  select job, kind, outcome, ago from (
+  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), h.outcome::text,
+          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
+   from (select t."id", null::text, t."topic",
+          case when ((t."status" = 'SENT')) then 'succeeded' when ((t."status" = 'FAILED')) and (t."last_error"::text like 'given up by %') is not true then 'failed' end,
+          coalesce(t."sent_at", case when ((t."status" = 'FAILED')) and (t."last_error"::text like 'given up by %') is not true then t."started_at" end), greatest(coalesce(t."next_attempt_at", t."created_at"), t."created_at"), t."started_at", (t."attempts"::int8)::int8,
+          case when ((t."status" = 'FAILED')) and (t."last_error"::text like 'given up by %') is not true then (t."last_error")::text end
+   from (
+     (select * from "pgwake"."outbox" t order by t."id" desc limit $1)
+     union all
+     (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1)
+        and t."id" < (select t."id" from "pgwake"."outbox" t order by t."id" desc offset $1 - 1 limit 1)
+      order by t."id" desc limit $1)
+   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+  ) s(job, kind, outcome, ago, due, started, attempts, error, waits)
+), listed(job, kind, first, last, is_lasting, is_final) as (
+  (select (t."id")::text, coalesce((t."topic")::text, ''),
+          case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."topic")::text, ''),
+          case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."topic")::text, ''),
+          case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') limit 1000) t where (t."attempts"::int8) > 0 and (t."last_error")::text <> '')
+  union all
+  (select f.id, f.kind, f.ago, f.ago, true, true
+   from (select (t."id")::text, coalesce((t."topic")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."sent_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz), null::float8), t."last_error"::text like 'given up by %'
+         from "pgwake"."outbox" t where (t."status" = 'FAILED') order by t."id" desc limit 1000) f(id, kind, ago, is_given_up)
+   where f.is_given_up is not true and f.ago is not null)
+), bounds as materialized (
+  select count(*) as n, max(ago) as reach, max(ago) filter (where outcome = 'failed') as oldest_failure,
+         count(*) > 0.8 * (max(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) - min(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end)) as is_dense
+  from logged
+), jobs as materialized (
+  select job, min(kind) as kind, bool_or(is_logged) as is_logged, min(last) as last,
+         case when bool_or(outcome = 'succeeded') then 0 when bool_or(not is_lasting) then 1 else 2 end as result,
+         coalesce(min(first) filter (where outcome = 'succeeded'), max(first)) as first
+  from (select job, case when outcome is not null then kind end, outcome, at, at, true, true
+        from logged, lateral (select case when outcome is not null then ago end) e(at)
+        union all
+        -- The record may have a failed job under another id.
+        select job, kind, 'failed', first, last, is_lasting, false from listed, bounds
+        where not is_final or oldest_failure is null or last > oldest_failure + 1 or true
+       ) j(job, kind, outcome, first, last, is_lasting, is_logged)
+  group by job having count(outcome) > 0
+), failed as (
+  select count(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as ids, min(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as first_id, max(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as last_id from jobs where result > 0
+), groups as (
+  -- Jobs whose ages differ by less than 2 % make one group.
+  select kind, result, is_logged, count(*) as jobs, min(first) as newest, max(first) as oldest, min(last) as last,
+         row_number() over (partition by kind, result order by min(first)) as place,
+         row_number() over (partition by kind, result order by min(first) desc) as from_end
+  from jobs where first is null or first between -60 and 1e9
+  group by kind, result, is_logged, first is null, floor(50 * ln(1 + greatest(first, 0)))
+), types as (
+  select kind, min(last) filter (where result > 0) as last_failure, array_agg(result) as results, array_agg(is_logged) as are_logged,
+         array_agg(jobs) as jobs, array_agg(newest) as newest, array_agg(oldest) as oldest
+  from groups where result > 0 or place <= 60 or newest <= 400 or from_end = 1
+  group by kind order by 2, 1 limit $2
+)
+select left(t.kind, 512) as kind, t.last_failure, t.results, t.are_logged, t.jobs, t.newest, t.oldest,
+       b.n as logged, b.reach, b.is_dense, f.ids, f.first_id, f.last_id
+from bounds b cross join failed f left join types t on true;
+
 -- later_types
 with recursive pgwake_types(name) as (
   (select (t."topic") from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (t."topic") limit 1)
@@ -1590,18 +1668,21 @@ select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case whe
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over ()
+   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
 from (
-  (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text
+  (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30)
    from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (t."expiries"::int8)::int8 >= 2)
   union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text
+  (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30)
    from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (t."expiries"::int8)::int8 >= 2)
   union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text
+  (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30)
    from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (t."expiries"::int8)::int8 >= 2)
-) r(id, kind, attempts, lost, error)
-order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
+) r(id, kind, attempts, lost, error, backs_off)
+order by r.lost >= 2 is true desc, r.backs_off is true, r.attempts desc, length(r.id), r.id
 limit $2;
 
 -- retry

@@ -433,13 +433,15 @@ select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet
 from (
 (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, false from "public"."river_job" t where (t.state = 'discarded') limit $1)
 union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
 union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit $1 / 2)
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+union all
+(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true from (select t.* from "public"."river_job" t where (t.state = 'running') limit $1) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
 ) f(id, kind, error, ended, waits);
 
 -- claimable
@@ -849,6 +851,88 @@ union all
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3);
 
+-- last_jobs
+-- Times are seconds before now. $1 limit of rows from the record of attempts, $2 limit of types.
+with logged as materialized (
+  select job, kind, outcome, ago from (
+  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.outcome::text,
+          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
+   from (select t.id, t.queue, t.kind, case when t.state = 'completed' then 'succeeded' else 'failed' end,
+       t.finalized_at, t.scheduled_at, t.attempted_at, t.attempt, t.errors[array_upper(t.errors, 1)] ->> 'error'
+from unnest('{completed,discarded}'::"public".river_job_state[]) s(state), lateral (
+  select * from "public"."river_job" j where j.state = s.state and j.finalized_at is not null
+  order by j.finalized_at desc limit $1
+) t
+order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, started, attempts, error))
+  ) s(job, kind, outcome, ago, due, started, attempts, error, waits)
+), listed(job, kind, first, last, is_lasting, is_final) as (
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text),
+          case when (t.attempt)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), (t.attempt)::int8 >= 3 is true, false
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text),
+          case when (t.attempt)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), (t.attempt)::int8 >= 3 is true, false
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text),
+          case when (t.attempt)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), (t.attempt)::int8 >= 3 is true, false
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text),
+          case when (t.attempt)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), (t.attempt)::int8 >= 3 is true, false
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+  union all
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text),
+          case when (t.attempt)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8) end,
+          coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), (t.attempt)::int8 >= 3 is true, false
+   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
+  union all
+  (select f.id, f.kind, f.ago, f.ago, true, true
+   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
+         from "public"."river_job" t where (t.state = 'discarded') limit 1000) f(id, kind, ago, is_given_up)
+   where f.is_given_up is not true and f.ago is not null)
+), bounds as materialized (
+  select count(*) as n, max(ago) as reach, max(ago) filter (where outcome = 'failed') as oldest_failure,
+         count(*) > 0.8 * (max(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) - min(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end)) as is_dense
+  from logged
+), jobs as materialized (
+  select job, min(kind) as kind, bool_or(is_logged) as is_logged, min(last) as last,
+         case when bool_or(outcome = 'succeeded') then 0 when bool_or(not is_lasting) then 1 else 2 end as result,
+         coalesce(min(first) filter (where outcome = 'succeeded'), max(first)) as first
+  from (select job, case when outcome is not null then kind end, outcome, at, at, true, true
+        from logged, lateral (select case when outcome is not null then ago end) e(at)
+        union all
+        -- The record may have a failed job under another id.
+        select job, kind, 'failed', first, last, is_lasting, false from listed, bounds
+        where not is_final or oldest_failure is null or last > oldest_failure + 1 or false
+       ) j(job, kind, outcome, first, last, is_lasting, is_logged)
+  group by job having count(outcome) > 0
+), failed as (
+  select count(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as ids, min(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as first_id, max(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as last_id from jobs where result > 0
+), groups as (
+  -- Jobs whose ages differ by less than 2 % make one group.
+  select kind, result, is_logged, count(*) as jobs, min(first) as newest, max(first) as oldest, min(last) as last,
+         row_number() over (partition by kind, result order by min(first)) as place,
+         row_number() over (partition by kind, result order by min(first) desc) as from_end
+  from jobs where first is null or first between -60 and 1e9
+  group by kind, result, is_logged, first is null, floor(50 * ln(1 + greatest(first, 0)))
+), types as (
+  select kind, min(last) filter (where result > 0) as last_failure, array_agg(result) as results, array_agg(is_logged) as are_logged,
+         array_agg(jobs) as jobs, array_agg(newest) as newest, array_agg(oldest) as oldest
+  from groups where result > 0 or place <= 60 or newest <= 400 or from_end = 1
+  group by kind order by 2, 1 limit $2
+)
+select left(t.kind, 512) as kind, t.last_failure, t.results, t.are_logged, t.jobs, t.newest, t.oldest,
+       b.n as logged, b.reach, b.is_dense, f.ids, f.first_id, f.last_id
+from bounds b cross join failed f left join types t on true;
+
 -- leases
 select * from (
 (select left((t.id)::text, 1024), left(coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, ''), 1024), left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512), left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512), case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512), case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries, case when (t.attempted_at) is null then greatest(case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz from "public"."river_job" t where (t.state = 'running') limit greatest($1, 2000))
@@ -1144,26 +1228,31 @@ select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case whe
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over ()
+   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
 from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
-     then (t.metadata ->> 'river:rescue_count')::numeric end)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
+     then (t.metadata ->> 'river:rescue_count')::numeric end)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz) > (t.attempt)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz) < -30)
    from (select t.* from "public"."river_job" t where (t.state = 'running') limit $1) t where (t.attempt)::int8 >= 10 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null or (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
      then (t.metadata ->> 'river:rescue_count')::numeric end)::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz) > (t.attempt)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz) < -30)
    from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz) > (t.attempt)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz) < -30)
    from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz) > (t.attempt)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz) < -30)
    from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
   union all
-  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
+  (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, null::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text,
+          true and (date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz) > (t.attempt)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz) < -30)
    from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.attempt)::int8 >= 10 and (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) or null::int8 >= 2)
-) r(id, kind, attempts, lost, error)
-order by r.lost >= 2 is true desc, r.attempts desc, length(r.id), r.id
+) r(id, kind, attempts, lost, error, backs_off)
+order by r.lost >= 2 is true desc, r.backs_off is true, r.attempts desc, length(r.id), r.id
 limit $2;
 
 -- retry

@@ -14,6 +14,8 @@ const NO_HOLDER: &str = "select null::text, null::text, null::text, {now}, false
 
 /// Seconds that a mover has before a job counts as overdue.
 const MOVED_WITHIN: u32 = 5;
+/// A job that waits this many seconds between two attempts backs off, and is in no tight loop.
+const BACKOFF_S: u32 = 30;
 
 /// An empty statement is unavailable.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +25,10 @@ pub(in crate::queue) struct ActivityStatements {
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
     pub other_states: Vec<OtherStatesSource>,
+    /// The last jobs where no attempts can be read.
+    pub last_failed_jobs: String,
+    pub lists_failed_jobs: bool,
+    pub has_done_jobs: bool,
     pub first_jobs: String,
     pub followed_jobs: String,
     pub repeats: String,
@@ -53,6 +59,7 @@ impl ActivityStatements {
         let others = [
             ("first_jobs", &self.first_jobs),
             ("followed_jobs", &self.followed_jobs),
+            ("last_jobs", self.history.first().map_or(&self.last_failed_jobs, |best| &best.last_jobs)),
             ("repeats", &self.repeats),
             ("overdue", &self.overdue),
             ("became_due", &self.became_due),
@@ -79,6 +86,9 @@ impl LibraryBuilder<'_> {
                 .filter_map(|blocked| lists.held_back(blocked, missing))
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
+            last_failed_jobs: lists.last_jobs(None, missing),
+            lists_failed_jobs: lists.lists_failed_jobs(missing),
+            has_done_jobs: !self.l.sources(JobState::Done).is_empty(),
             first_jobs: self.first_in_line(missing),
             followed_jobs: self.followed_jobs(),
             repeats: lists.repeats(missing),
@@ -98,11 +108,20 @@ impl LibraryBuilder<'_> {
 
     /// For each source of these states, a FROM item `t` with its first $1 jobs.
     pub(super) fn first_rows(&self, states: &[JobState], missing: &MissingFigures) -> Vec<String> {
+        self.first_rows_up_to("$1", states, missing)
+    }
+
+    pub(super) fn first_rows_up_to(
+        &self,
+        limit: &str,
+        states: &[JobState],
+        missing: &MissingFigures,
+    ) -> Vec<String> {
         let states = states.iter().filter(|state| !missing.lacks_state(**state));
         let sources = states.flat_map(|state| self.l.sources(*state).iter().map(move |of| (*state, of)));
         let first = |(state, source)| {
             format!(
-                "(select t.* from {}{} limit $1) t",
+                "(select t.* from {}{} limit {limit}) t",
                 self.rows(source),
                 self.cheap_order(source, state, missing)
             )
@@ -117,9 +136,9 @@ impl LibraryBuilder<'_> {
         state: JobState,
         missing: &MissingFigures,
     ) -> String {
-        let is_by_due =
-            state == JobState::Scheduled || state == JobState::Ready && self.p.library.is_none();
-        if is_by_due { self.order_by(source, state, missing) } else { String::new() }
+        let has_index = state == JobState::Scheduled
+            || matches!(state, JobState::Ready | JobState::Running) && self.p.library.is_none();
+        if has_index { self.order_by(source, state, missing) } else { String::new() }
     }
 
     fn held_back(&self, blocked: Option<&BlockedSql>, missing: &MissingFigures) -> Option<HeldBackSource> {
@@ -174,6 +193,13 @@ impl LibraryBuilder<'_> {
         // A job that was only put off has attempts, too, but no error.
         let has_error =
             if job.error.is_some() { format!(" and ({error}) is not null") } else { String::new() };
+        let age = job.created_at.as_ref().map_or_else(|| "0".to_owned(), |at| self.ago(at));
+        let shows_failures =
+            job.error.is_some() || self.l.history.iter().any(|history| history.has_retries);
+        let backs_off = format!(
+            "{shows_failures} and ({age} > {attempts} * {BACKOFF_S} or {} < -{BACKOFF_S})",
+            self.ago(&job.run_at)
+        );
         let select = |state: JobState| {
             let lost =
                 job.lost_runs.as_ref().filter(|_| state == JobState::Running).or(job.expiries.as_ref());
@@ -183,7 +209,7 @@ impl LibraryBuilder<'_> {
             let has_error = has_failed.map_or_else(|| has_error.clone(), |sql| format!(" and ({sql})"));
             let of = |rows: String| {
                 format!(
-                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text\n   \
+                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text,\n          {backs_off}\n   \
                      from {rows} where {attempts} >= {}{has_error} or {lost} >= {})",
                     Repeater::ATTEMPTS,
                     Repeater::LOST_RUNS,
@@ -196,14 +222,14 @@ impl LibraryBuilder<'_> {
             return String::new();
         }
         format!(
-            "select {}, {}, r.attempts, r.lost, {}, count(*) over ()\n\
-             from (\n  {}\n) r(id, kind, attempts, lost, error)\n\
-             order by r.lost >= {} is true desc, r.attempts desc, length(r.id), r.id\nlimit $2",
+            "select {}, {}, r.attempts, r.lost, {}, count(*) over (), r.backs_off is true and r.lost >= {lost_runs} is not true as backs_off\n\
+             from (\n  {}\n) r(id, kind, attempts, lost, error, backs_off)\n\
+             order by r.lost >= {lost_runs} is true desc, r.backs_off is true, r.attempts desc, length(r.id), r.id\nlimit $2",
             self.types.excerpt("r.id", ID),
             self.types.excerpt("r.kind", NAME),
             self.types.error_excerpt("r.error"),
             sources.join("\n  union all\n  "),
-            Repeater::LOST_RUNS,
+            lost_runs = Repeater::LOST_RUNS,
         )
     }
 

@@ -82,12 +82,9 @@ impl LibraryBuilder<'_> {
             format!("(select {id}, {kind}, ({error})::text, {ended}, false from {rows}{order} limit $1)")
         });
         let mut sources = vec![failed];
-        if let Some(has_failed) = self.has_failed().filter(|_| self.l.job.error.is_some()) {
-            let ended = self.finite(self.failed_at());
-            let waiting = self.first_rows(&[JobState::Scheduled, JobState::Ready], missing);
-            sources.extend(waiting.iter().map(|rows| {
-                format!("(select {id}, {kind}, ({error})::text, {ended}, true from {rows} where {has_failed} limit $1 / 2)")
-            }));
+        let ended = self.finite(self.failed_at());
+        for rows in self.retried_rows("$1", missing) {
+            sources.push(format!("(select {id}, {kind}, ({error})::text, {ended}, true from {rows})"));
         }
         format!(
             "select {}, {}, {}, f.ended, f.waits\nfrom (\n{}\n) f(id, kind, error, ended, waits)",

@@ -14,6 +14,8 @@ pub(in crate::queue) struct HistorySource {
     pub statement: String,
     /// The same attempts over time. $1 limit of rows from each source.
     pub last_hour: String,
+    /// The same by job, with the failed jobs. It has the parameters of `statement`.
+    pub last_jobs: String,
     /// The part of the statement that may lack an index. `None` if the primary key is enough.
     pub trial: Option<String>,
     /// Whether it's only worth using if an index has its order.
@@ -55,12 +57,13 @@ impl LibraryBuilder<'_> {
     fn history_source(&self, history: Option<&HistorySql>, missing: &MissingFigures) -> HistorySource {
         let has_retries = history.is_some_and(|history| history.has_retries);
         let mut sources: Vec<String> = history.iter().map(|history| self.ended(&history.select)).collect();
+        let last_jobs = self.last_jobs(sources.first().map(String::as_str), missing);
         sources.extend(self.retrying(has_retries, missing));
         if sources.is_empty() {
             return HistorySource::default();
         }
         let (statement, last_hour) = (self.attempts(&sources), self.last_hour(&sources, missing));
-        HistorySource { statement, last_hour, ..HistorySource::default() }
+        HistorySource { statement, last_hour, last_jobs, ..HistorySource::default() }
     }
 
     fn attempts(&self, sources: &[String]) -> String {

@@ -6,6 +6,7 @@ mod first_jobs;
 mod history;
 mod job_timings;
 mod last_hour;
+mod last_jobs;
 mod later_types;
 mod library;
 mod list_parts;
@@ -15,5 +16,6 @@ mod plain_figures;
 
 pub(in crate::queue) use activity::{ActivityStatements, HeldBackSource};
 pub(in crate::queue) use history::HistorySource;
+pub(super) use last_jobs::LISTED_JOBS;
 pub(in crate::queue) use other_states::OtherStatesSource;
 pub(in crate::queue) use pages::{EXTENT, StateSource, places_param};

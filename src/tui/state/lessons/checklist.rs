@@ -213,7 +213,7 @@ impl Checklist {
     ) -> Option<bool> {
         let oldest_s = || s.vitals.oldest_ready.current().map(|age| age.unwrap_or(0.0));
         let none_waits = || Some(oldest_s()? < (s.taken_at - done).as_seconds_f64());
-        let alive = || Some(s.workers.current()?.iter().filter(|worker| worker.is_alive(s.taken_at)));
+        let alive = || s.workers.is_current().then(|| s.live_reports());
         let is_hit = |name: &String| Some(name) == self.injection.worker.as_ref();
         let has_restarted = |worker: &WorkerRow| worker.started_at >= self.began;
         // Leases that began later belong to a new worker with the same name.

@@ -1,0 +1,33 @@
+//! Harm: nearly all jobs of a type, or of the queue, have failed for minutes.
+
+use super::{Facts, Judged, Verdict, failing, finding};
+use crate::diagnosis::state::failures::Weight;
+
+finding! {
+    name: "broken",
+    title: "nearly all have failed for minutes",
+    fires_when: "90 % of the last jobs of a type or of the queue failed: at least 20, spread over at least 5 minutes",
+    gauge: Gauge::HarmWithoutFigure,
+    level: Level::Critical,
+    lasts: Lasts::Value,
+    began: Began::By(failing::began),
+    scope: Scope::Queue,
+    needs: Needs::OwnEvidence,
+    stops_claims: StopsClaims::No,
+    may_be_lockout: false,
+    folds: Folds::Under(|cause| *cause == failing::FINDING),
+    rows: Rows::Plain,
+    leads_to: LeadsTo::Causes,
+}
+
+fn judge(facts: Facts<'_>) -> Judged {
+    match facts.failures().first() {
+        Some(worst) if worst.weight == Weight::Broken => failing::blame(facts, worst),
+        Some(worst) if worst.weight == Weight::NearlyBroken => {
+            Judged { verdict: Verdict::Near, ..Judged::good("nearly") }
+        }
+        _ => {
+            facts.why_failures_are_unseen().map_or_else(|| Judged::good("no"), |why| Judged::lacking(&why))
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The queue as a finding sees it if the user ignores that finding for some types.
+
+use super::facts::Facts;
+use crate::model::{Backlog, Sample};
+
+impl Facts<'_> {
+    /// Calls `judge` without the jobs of the types for which `finding` is ignored, so that they hide no other type.
+    pub(in crate::diagnosis) fn without_ignored<T>(
+        self,
+        finding: &str,
+        judge: impl FnOnce(Facts<'_>) -> T,
+    ) -> T {
+        let ways = &self.sample.ways;
+        if !ways.limits.iter().any(|own| own.job_type.is_some() && own.ignores(finding)) {
+            return judge(self);
+        }
+        let counts = |job_type: &str| !ways.ignores_type(finding, job_type);
+        let mut sample = self.sample.clone();
+        let mut backlog = self.backlog.cloned();
+        if let Some(backlog) = &mut backlog {
+            keep_ready(&mut sample, backlog, &counts);
+        }
+        keep_running(&mut sample, &counts);
+        keep_failures(&mut sample, &counts);
+        sample.ways.limits.retain(|own| own.job_type.as_deref().is_none_or(counts));
+        judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: None, ..self })
+    }
+}
+
+fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) -> bool) {
+    let since_s = (sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
+    let only_ignored = |of: Option<&crate::model::ByType>| {
+        of.is_some_and(|of| {
+            !of.more && !of.types.is_empty() && of.types.iter().all(|it| !counts(&it.job_type))
+        })
+    };
+    if only_ignored(backlog.scheduled.current()) {
+        sample.activity.overdue = sample.activity.overdue.map(|_| Default::default());
+    }
+    if let Some(held) = sample.activity.held_back.current_mut() {
+        held.blocked.retain(|group| {
+            !only_ignored(if group.are_ready { backlog.ready.current() } else { backlog.blocked.current() })
+        });
+        if only_ignored(backlog.ready.current()) {
+            held.unclaimable.clear();
+        }
+    }
+    let Some(ready) = backlog.ready.current_mut() else { return };
+    let ignored: u64 = ready.types.iter().filter(|of| !counts(&of.job_type)).map(|of| of.jobs).sum();
+    if ignored == 0 {
+        return;
+    }
+    ready.types.retain(|of| counts(&of.job_type));
+    let others: u64 = ready.types.iter().map(|of| of.jobs).sum();
+    let oldest_s = ready.types.iter().filter_map(|of| of.edge).max_by(f64::total_cmp);
+    sample.counts.ready = sample.counts.ready.map(|jobs| others.min(*jobs));
+    sample.vitals.oldest_ready =
+        sample.vitals.oldest_ready.map(|all| Some((*all)?.min(oldest_s? + since_s)));
+    if let Some(line) = &mut sample.activity.line {
+        line.overtaken.retain(|job| Some((backlog.taken_at - job.due).as_seconds_f64() - 1.0) <= oldest_s);
+        line.others_s = line.others_s.zip(oldest_s).map(|(all, own)| all.min(own + since_s));
+    }
+}
+
+fn keep_running(sample: &mut Sample, counts: &dyn Fn(&str) -> bool) {
+    let Some(leases) = sample.leases.current_mut() else { return };
+    for lease in leases.extract_if(.., |lease| !counts(&lease.job_type)) {
+        sample.counts.running = sample.counts.running.map(|jobs| jobs.saturating_sub(1));
+        if lease.is_expired(sample.taken_at) {
+            sample.counts.expired = sample.counts.expired.map(|jobs| jobs.saturating_sub(1));
+        }
+        if let Some(held) = sample.activity.held_back.current_mut() {
+            held.blocked.retain(|group| group.by.job.as_ref() != Some(&lease.id));
+        }
+    }
+}
+
+fn keep_failures(sample: &mut Sample, counts: &dyn Fn(&str) -> bool) {
+    let activity = &mut sample.activity;
+    if let Some(last) = activity.last_jobs.current_mut() {
+        last.types.retain(|name, _| counts(name));
+    }
+    if let Some(repeats) = activity.repeats.current_mut() {
+        repeats.worst.retain(|job| counts(&job.job_type));
+    }
+    let Some(attempts) = activity.attempts.current_mut() else { return };
+    for of in attempts.types.extract_if(.., |of| !counts(&of.job_type)) {
+        attempts.all.streak = attempts.all.streak.saturating_sub(of.outcomes.streak);
+        // Watching doesn't tell the types apart.
+        if let Some(seen) = &mut activity.seen_ends
+            && of.outcomes.last_minute.failed + of.outcomes.retrying > 0
+        {
+            seen.failing = None;
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Whether any worker is there, by the best evidence that the queue has: reports, heartbeats, a leader or sessions.
+
+use super::facts::Facts;
+use crate::diagnosis::constants::{HINTED_RATE, PICK_UP_S, RECENT_REPORT_S};
+use crate::model::{KnownWorker, Trouble, WorkerRecord};
+use crate::text::{age, ago, counted};
+
+pub(in crate::diagnosis) enum Presence<'a> {
+    Alive(usize),
+    /// None is on record, but jobs are worked on.
+    Unrecorded,
+    /// Nothing speaks for or against a worker.
+    Unseen,
+    ProbablyGone(String),
+    Gone {
+        last: Option<&'a str>,
+        why: String,
+    },
+    Unread(&'a Trouble),
+}
+
+impl<'a> Facts<'a> {
+    pub(in crate::diagnosis) fn presence(&self) -> Presence<'a> {
+        let alive = self.sample.live_workers().count();
+        let last = self.last_seen(None);
+        let gone = |without_any: &str| Presence::Gone {
+            last: last.map(|worker| worker.name),
+            why: last.map_or(without_any.to_owned(), |w| {
+                format!("{} was last seen {}", w.name, ago(w.silent_s))
+            }),
+        };
+        if !self.reports_no_workers() {
+            if let Some(why) = self.sample.workers.trouble() {
+                return Presence::Unread(why);
+            }
+            if alive > 0 {
+                return Presence::Alive(alive);
+            }
+            if self.at_work() != Some(0) || is_done_by_others(*self) || is_polled(*self) {
+                return Presence::Unrecorded;
+            }
+            return gone("none was started, or all have ended");
+        }
+        let has_heartbeats = self.sample.library_workers.is_current();
+        if has_heartbeats && alive == 0 && is_deserted(*self, last) {
+            return gone("none is registered");
+        }
+        if is_leaderless(*self) {
+            let why = "there is no leader, which any running worker would become".to_owned();
+            return Presence::Gone { last: None, why };
+        }
+        match self.why_probably_no_worker() {
+            Some(why) => Presence::ProbablyGone(why),
+            None if has_heartbeats => Presence::Alive(alive),
+            None => Presence::Unseen,
+        }
+    }
+
+    /// The jobs that wait for a worker. A library's table may lack the index for its expired leases.
+    pub(in crate::diagnosis) fn unattended(&self) -> Option<u64> {
+        self.due().or(if self.reports_no_workers() { self.awaited_ready() } else { None })
+    }
+
+    /// Whether a worker has died, and no job has run since.
+    pub(in crate::diagnosis) fn has_fresh_crash(&self) -> bool {
+        let gone = self.gone_names();
+        let mut dead = self
+            .sample
+            .known_workers()
+            .filter(|worker| worker.role.is_none() && gone.contains(worker.name));
+        dead.any(|worker| self.quiet_s().is_none_or(|quiet_s| dead_for_s(worker) < quiet_s))
+    }
+
+    /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
+    pub(in crate::diagnosis) fn why_probably_no_worker(&self) -> Option<String> {
+        let has_leader = self.sample.activity.leader.current().is_some_and(Option::is_some);
+        if self.sample.ways.may_disconnect || has_leader || !self.reports_no_workers() {
+            return None;
+        }
+        let still = self.standstill_of(self.oldest())?;
+        let sessions = self.worker_sessions()?;
+        let at = self.sample.taken_at;
+        let has_beaten = self.has_heartbeat_within(still.seconds - PICK_UP_S);
+        // A worker that runs a long job needs no session meanwhile.
+        let may_be_busy = self.leases().iter().any(|lease| {
+            let longest = self
+                .run_limit(&lease.job_type)
+                .or(self.usual_run(&lease.job_type).map(|usual| usual * 2.0));
+            let follows_heartbeat = self.sample.ways.leases_follow_heartbeats();
+            let is_beating = follows_heartbeat && !lease.is_expired(at);
+            is_beating || self.held_s(lease).zip(longest).is_some_and(|(held, longest)| held < longest)
+        });
+        if sessions.workers > 0 || has_beaten || may_be_busy {
+            return None;
+        }
+        if sessions.unclear > 0 {
+            let ended = sessions.ended?;
+            if ended.has_successor || !still.is_proven {
+                return None;
+            }
+            let sessions = counted(ended.sessions, "session");
+            return Some(format!("no job has started for {}, since {sessions} ended", age(still.seconds)));
+        }
+        Some(match still.is_proven {
+            true => {
+                format!(
+                    "no job has started for {}, and no session looks like a worker's",
+                    age(still.seconds)
+                )
+            }
+            false => "no session looks like a worker's".to_owned(),
+        })
+    }
+}
+
+/// It may have worked for a while after its last heartbeat.
+fn dead_for_s(worker: KnownWorker<'_>) -> f64 {
+    match worker.record {
+        WorkerRecord::Report(_) => worker.silent_s - RECENT_REPORT_S,
+        WorkerRecord::Heartbeat(row) => worker.silent_s - row.dead_after_s,
+    }
+}
+
+/// Whether workers without heartbeats are finishing jobs. The rate is derived from counts, so a low rate may be noise.
+fn is_done_by_others(facts: Facts<'_>) -> bool {
+    let flow = &facts.sample.flow;
+    let arrived = flow.arrived.current().copied().unwrap_or(0.0);
+    facts.last_seen(None).is_none_or(|last| dead_for_s(last) >= 0.0)
+        && flow.done.current().is_some_and(|done| *done >= HINTED_RATE.max(arrived / 10.0))
+}
+
+/// Whether workers without heartbeats take jobs now and then, and their next turn isn't overdue.
+fn is_polled(facts: Facts<'_>) -> bool {
+    let pause = facts.usual_pause().filter(|pause| *pause >= PICK_UP_S);
+    let never_reported = facts.sample.workers.current().is_some_and(Vec::is_empty);
+    never_reported
+        && pause.zip(facts.quiet_s()).is_some_and(|(pause, quiet)| quiet <= pause * 2.0)
+        && facts.standstill().is_none()
+}
+
+/// Whether there is no leader, and work has stood still for longer than an election takes.
+fn is_leaderless(facts: Facts<'_>) -> bool {
+    let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
+    let patience = facts.patience(facts.lateness().job_type, facts.usual_pause().or(Some(0.0)));
+    let has_session = facts.has_worker_session();
+    facts.lacks_leader() && still_s >= patience && !has_session
+}
+
+/// Whether nothing speaks against a table of heartbeats in which no worker is alive. An older or differently
+/// configured worker may not register.
+fn is_deserted(facts: Facts<'_>, last: Option<KnownWorker<'_>>) -> bool {
+    let usual = facts.usual_pause().unwrap_or(0.0);
+    let mut pause = (usual * 2.0).clamp(PICK_UP_S, facts.lateness().limit_s.max(PICK_UP_S));
+    if let Some(last) = last
+        && usual <= facts.poll_patience(None)
+    {
+        // Its polls explain the pauses, so only work since its death would point to another worker.
+        pause = pause.min(dead_for_s(last)).max(PICK_UP_S);
+    }
+    let works =
+        facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);
+    let has_session = last.is_none() && facts.has_worker_session();
+    !works && !has_session && facts.oldest() >= PICK_UP_S
+}

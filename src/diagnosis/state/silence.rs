@@ -1,0 +1,62 @@
+//! Compares the time since a type's last success with its `expect_every`.
+
+use super::facts::Facts;
+
+pub(in crate::diagnosis) struct Silence<'a> {
+    /// As the limits name it. `None` for the whole queue.
+    pub job_type: Option<&'a str>,
+    pub limit_s: f64,
+    /// For how long no job of it is known to have succeeded. `None` if a success within the limit may have been missed.
+    pub seconds: Option<f64>,
+    /// Whether that time began with a success.
+    pub is_exact: bool,
+    /// Whether jobs of unknown types have ended since.
+    pub is_probable: bool,
+}
+
+impl<'a> Facts<'a> {
+    pub(in crate::diagnosis) fn expects_successes(&self) -> bool {
+        self.sample.ways.limits.iter().any(|own| own.expect_every_s.is_some())
+    }
+
+    /// The expectations that no known success meets.
+    pub(in crate::diagnosis) fn silences(&self) -> Vec<Silence<'a>> {
+        let successes = &self.sample.activity.successes;
+        let ago = |at: chrono::DateTime<chrono::Utc>| (self.sample.taken_at - at).as_seconds_f64();
+        let mut found = Vec::new();
+        for own in &self.sample.ways.limits {
+            let Some(limit_s) = own.expect_every_s else { continue };
+            let job_type = own.job_type.as_deref();
+            let mut last = successes
+                .by_type
+                .iter()
+                .filter(|(name, _)| own.covers(Some(name)))
+                .map(|(_, at)| *at)
+                .max();
+            if job_type.is_none() {
+                last = last.max(successes.untyped);
+            }
+            let is_paused = self.pauses().iter().any(|pause| pause.covers(job_type.unwrap_or("")));
+            if is_paused || last.is_some_and(|at| ago(at) <= limit_s) {
+                continue;
+            }
+            // The runs of a type that was never seen may be too short for that.
+            let is_probable = successes.untyped.is_some_and(|at| ago(at) <= limit_s);
+            let mut seconds = None;
+            if let Some(since) = successes.known_since
+                && ago(since) > limit_s
+                && (last.is_some() || !is_probable)
+            {
+                seconds = Some(ago(last.unwrap_or(since).max(since)));
+            }
+            found.push(Silence {
+                job_type,
+                limit_s,
+                seconds,
+                is_exact: last >= successes.known_since,
+                is_probable,
+            });
+        }
+        found
+    }
+}

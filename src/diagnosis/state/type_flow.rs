@@ -1,0 +1,118 @@
+//! One account of each type's recent runs, from the table's record and from the leases that pgwake saw.
+
+use super::facts::Facts;
+use crate::diagnosis::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS};
+use crate::model::{SeenRuns, TypeCount, TypeOutcomes};
+
+/// All times are in seconds.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) struct TypeFlow {
+    /// Since a job was last known to run.
+    pub ran_ago_s: Option<f64>,
+    pub longest_run_s: Option<f64>,
+    /// The same, if enough jobs ran to call it usual.
+    pub usual_run_s: Option<f64>,
+    /// From due to start, or to the end where the table has no start.
+    pub longest_wait_s: Option<f64>,
+    /// Whether it has run, but too rarely to know its usual wait.
+    pub has_few_runs: bool,
+}
+
+fn longer(a: Option<f64>, b: Option<f64>) -> Option<f64> {
+    a.into_iter().chain(b).max_by(f64::total_cmp)
+}
+
+impl<'a> Facts<'a> {
+    fn recorded_types(&self) -> &'a [TypeOutcomes] {
+        self.sample.activity.attempts.value().map_or(&[], |attempts| &attempts.types)
+    }
+
+    pub(super) fn seen_types(&self) -> &'a [SeenRuns] {
+        self.sample.activity.pace.as_ref().map_or(&[], |pace| &pace.runs)
+    }
+
+    pub(in crate::diagnosis) fn flow_of(&self, job_type: &str) -> TypeFlow {
+        let nothing = TypeOutcomes::default();
+        let recorded = self.recorded_types().iter().find(|of| of.job_type == job_type).unwrap_or(&nothing);
+        let seen = self.seen_types().iter().find(|of| of.job_type == job_type);
+        let longest_run_s = longer(recorded.longest_run_s, seen.map(|seen| seen.longest_s));
+        let mut usual_run_s = None;
+        if recorded.runs >= RECORDED_RUNS || seen.is_some_and(|seen| seen.runs >= SEEN_RUNS) {
+            usual_run_s = longest_run_s;
+        } else if recorded.runs == 0 && recorded.outcomes.last_minute.succeeded >= RECORDED_RUNS {
+            // Where finished jobs have no start, none has run for longer than from its due time to its end.
+            usual_run_s = recorded.longest_wait_s.filter(|seconds| *seconds > 0.0);
+        }
+        let seen_ago_s = seen.map(|seen| (self.sample.taken_at - seen.last).as_seconds_f64());
+        TypeFlow {
+            ran_ago_s: seen_ago_s.into_iter().chain(recorded.outcomes.last_end_s()).min_by(f64::total_cmp),
+            longest_run_s,
+            usual_run_s,
+            longest_wait_s: recorded.longest_wait_s,
+            has_few_runs: (1..RECORDED_RUNS).contains(&recorded.runs),
+        }
+    }
+
+    /// The longest recent run, or the 95th percentile of the older ones if that's longer.
+    pub(in crate::diagnosis) fn slow_run(&self, job_type: &str) -> Option<f64> {
+        let done =
+            self.backlog.and_then(|backlog| backlog.done.current()).map_or(&[][..], |done| &done.types);
+        let p95_ms = done.iter().filter(|of| of.job_type == job_type).find_map(|of| of.times?.run.p95);
+        longer(p95_ms.map(|ms| ms / 1e3), self.flow_of(job_type).longest_run_s)
+    }
+
+    /// How long jobs of this type may have been passed over before they started.
+    pub(in crate::diagnosis) fn usual_wait(&self, job_type: &str) -> Option<f64> {
+        // What pgwake saw may be of any type. A wait beyond the limit was an incident, and teaches nothing.
+        let usual = self.shortest_patience(Some(job_type))..=self.wait_limit(Some(job_type));
+        let seen = self.sample.activity.pace.as_ref().and_then(|pace| pace.longest_overtaken_s);
+        longer(self.flow_of(job_type).longest_wait_s, seen.filter(|wait| usual.contains(wait)))
+    }
+
+    /// Types are counted less often. The wait has grown since, if this type's oldest job is still the first in line.
+    pub(in crate::diagnosis) fn wait_of(&self, of: &TypeCount) -> f64 {
+        let counted_s = of.edge.unwrap_or(0.0);
+        let since_s =
+            self.backlog.map_or(0.0, |backlog| (self.sample.taken_at - backlog.taken_at).as_seconds_f64());
+        let is_first = self.ready_types().all(|other| other.edge <= of.edge);
+        if is_first && (counted_s + since_s - self.oldest()).abs() <= SAME_AGE_S {
+            counted_s + since_s.max(0.0)
+        } else {
+            counted_s
+        }
+    }
+
+    /// In a large backlog, the jobs that were seen to leave may all be of this type.
+    pub(in crate::diagnosis) fn may_all_work_be_of(&self, job_type: &str) -> bool {
+        self.sample.survey.is_some()
+            && self.recorded_types().iter().all(|of| of.job_type == job_type)
+            && self.seen_types().iter().all(|of| of.job_type == job_type)
+    }
+
+    /// Whether two hints agree that jobs get done.
+    pub(in crate::diagnosis) fn probably_moves(&self) -> bool {
+        self.sample.activity.pace.as_ref().is_some_and(|pace| pace.seems_to_move)
+            && self.has_worker_session()
+    }
+
+    /// Whether enough jobs of any type have ended to show that jobs do end here.
+    pub(in crate::diagnosis) fn has_any_past(&self) -> bool {
+        let seen: u64 = self.seen_types().iter().map(|seen| seen.runs).sum();
+        // A table may have the ends of jobs without their starts.
+        let has_past = |of: &TypeOutcomes| {
+            of.runs >= RECORDED_RUNS || of.runs == 0 && of.outcomes.last_success_s.is_some()
+        };
+        let vanished = self.sample.activity.seen_ends.map_or(0, |seen| seen.lately.succeeded);
+        seen.max(vanished) >= SEEN_RUNS || self.recorded_types().iter().any(has_past)
+    }
+
+    /// Jobs per second that become due.
+    pub(in crate::diagnosis) fn inflow(&self) -> Option<f64> {
+        self.sample.activity.became_due.current().copied().or(self.trend.now.arrived)
+    }
+
+    /// Jobs per second that leave the backlog, whether they succeed or fail.
+    pub(in crate::diagnosis) fn outflow(&self) -> Option<f64> {
+        Some(self.trend.now.done? + self.sample.table_rates().map_or(0.0, |table| table.failed))
+    }
+}

@@ -1,0 +1,100 @@
+//! The lines of configuration that tell pgwake that a problem is normal here.
+
+use crate::config::ignore::{NEVER, OF_TYPES};
+use crate::diagnosis::assessment::problem::{Problem, Stage};
+use crate::diagnosis::findings::{
+    falling_behind, job_runs_long, no_success, nothing_finishes, nothing_starts, oldest_ready, stopped,
+    type_waits, very_late,
+};
+use crate::diagnosis::rule::culprit::Culprit;
+use crate::diagnosis::rule::finding::Level;
+use crate::diagnosis::state::facts::Facts;
+
+/// The longest limit that the configuration takes for a wait or a run.
+const WEEK_S: f64 = 7.0 * 86_400.0;
+
+pub(crate) struct Quieting {
+    pub lines: [String; 2],
+    /// Whether the file has that table already. TOML allows it only once.
+    pub has_table: bool,
+}
+
+impl Problem {
+    /// A limit where one fits, else the `ignore`. That's never suggested for a critical problem.
+    pub(crate) fn quieting(&self, facts: Facts<'_>) -> Option<Quieting> {
+        let name = self.finding.name;
+        if !matches!(self.stage, Stage::Open | Stage::Pending) || NEVER.contains(&name) {
+            return None;
+        }
+        let job_type = if OF_TYPES.contains(&name) { self.blamed_type(facts) } else { None };
+        let queue = &facts.sample.queue;
+        let table = facts
+            .sample
+            .ways
+            .limits
+            .iter()
+            .find(|own| own.queue == *queue && own.job_type.as_deref() == job_type);
+        let setting = match self.fitting_limit(facts, job_type) {
+            Some(limit) => limit,
+            None if self.level().max(self.finding.level) == Level::Critical => return None,
+            None => {
+                let mut names = table.map(|own| own.ignore.clone()).unwrap_or_default();
+                names.push(name.to_owned());
+                format!("ignore = {names:?}")
+            }
+        };
+        let path: Vec<String> = ["limits", queue].into_iter().chain(job_type).map(key).collect();
+        Some(Quieting { lines: [format!("[{}]", path.join(".")), setting], has_table: table.is_some() })
+    }
+
+    fn blamed_type<'a>(&'a self, facts: Facts<'a>) -> Option<&'a str> {
+        let name = match self.summary.culprits.as_slice() {
+            [.., Culprit::Failures { job_type, .. }] => job_type.as_ref()?,
+            [Culprit::Type(name)] => name,
+            [Culprit::Lease(id), ..] => &facts.leases().iter().find(|lease| lease.id == *id)?.job_type,
+            _ => return None,
+        };
+        (!name.is_empty()).then_some(name.as_str())
+    }
+
+    fn fitting_limit(&self, facts: Facts<'_>, job_type: Option<&str>) -> Option<String> {
+        let of_waits = [
+            oldest_ready::FINDING,
+            falling_behind::FINDING,
+            type_waits::FINDING,
+            nothing_starts::FINDING,
+            stopped::FINDING,
+            very_late::FINDING,
+        ];
+        if of_waits.contains(self.finding) {
+            return limit("oldest_ready", facts.oldest().max(facts.wait_limit(job_type)));
+        }
+        if [job_runs_long::FINDING, nothing_finishes::FINDING].contains(self.finding) {
+            let leases =
+                facts.leases().iter().filter(|lease| job_type.is_none_or(|name| lease.job_type == name));
+            let starts =
+                leases.filter_map(|lease| lease.since.or(lease.run.not_before).or(lease.known_start()));
+            return limit("longest_run", (facts.sample.taken_at - starts.min()?).as_seconds_f64());
+        }
+        if *self.finding == no_success::FINDING {
+            return limit("expect_every", facts.silences().iter().find_map(|of| of.seconds)?);
+        }
+        None
+    }
+}
+
+/// Twice the time so far, rounded up.
+fn limit(name: &str, so_far_s: f64) -> Option<String> {
+    match so_far_s * 2.0 {
+        seconds @ ..3600.0 => Some(format!("{name} = \"{}m\"", (seconds / 300.0).ceil() * 5.0)),
+        seconds @ ..WEEK_S => Some(format!("{name} = \"{}h\"", (seconds / 3600.0).ceil())),
+        _ => None,
+    }
+}
+
+fn key(name: &str) -> String {
+    if name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-')) {
+        return name.to_owned();
+    }
+    format!("\"{}\"", name.replace('\\', "\\\\").replace('"', "\\\""))
+}

@@ -1,0 +1,124 @@
+//! Remembers when each type last succeeded, and since when no success can have been missed.
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use crate::diagnosis::constants::JUST_NOW_S;
+use crate::model::{Attempts, Sample, Successes};
+use crate::queue::{EndedJobs, JobResult};
+
+#[derive(Default)]
+pub(super) struct SuccessWatch {
+    known: Successes,
+    /// The end of the time that begins at `known_since`.
+    known_until: Option<DateTime<Utc>>,
+}
+
+fn before(at: DateTime<Utc>, seconds: f64) -> DateTime<Utc> {
+    at - TimeDelta::milliseconds((seconds.clamp(0.0, 1e9) * 1e3) as i64)
+}
+
+impl SuccessWatch {
+    /// `vanished` is the number of jobs that left the table without a failure in this pass, if that's known.
+    pub(super) fn update(&mut self, sample: &mut Sample, read: Option<&EndedJobs>, vanished: Option<f64>) {
+        let now = sample.taken_at;
+        let activity = &sample.activity;
+        let recorded = activity.attempts.current().filter(|attempts| attempts.all.last_success_s.is_some());
+        if let Some((attempts, at)) = recorded.zip(activity.attempts.at()) {
+            for of in &attempts.types {
+                self.note(
+                    sample,
+                    &of.job_type,
+                    of.outcomes.last_success_s.map(|seconds| before(at, seconds)),
+                );
+            }
+            if attempts.types.len() < Attempts::MAX_TYPES as usize {
+                // Even a library that prunes its successes keeps them for a minute.
+                self.cover(
+                    before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(60.0 + JUST_NOW_S)),
+                    at,
+                );
+            }
+        } else {
+            self.watch_deletions(sample, vanished);
+        }
+        if let Some(read) = read {
+            let mut oldest_s = None;
+            for of in &read.types {
+                let ages = || {
+                    of.ends
+                        .iter()
+                        .filter(|end| end.result == JobResult::Succeeded)
+                        .filter_map(|end| end.ago_s)
+                };
+                self.note(
+                    sample,
+                    &of.job_type,
+                    ages().min_by(f64::total_cmp).map(|seconds| before(now, seconds)),
+                );
+                oldest_s = ages().chain(oldest_s).max_by(f64::total_cmp);
+            }
+            if let Some(oldest_s) = oldest_s
+                && read.types.len() < Attempts::MAX_TYPES as usize
+            {
+                self.cover(before(now, oldest_s), now);
+            }
+        }
+        sample.activity.successes = self.known.clone();
+        if recorded_or_watched_until(sample) > self.known_until {
+            sample.activity.successes.known_since = None;
+        }
+    }
+
+    /// A run that was seen has a type. Any other job that is gone may have been of any type.
+    fn watch_deletions(&mut self, sample: &Sample, vanished: Option<f64>) {
+        let now = sample.taken_at;
+        let attempts = sample.activity.attempts.current();
+        for seen in sample.activity.pace.iter().flat_map(|pace| &pace.runs) {
+            let failed = attempts
+                .and_then(|all| all.of_type(&seen.job_type))
+                .map_or(0, |of| of.outcomes.last_minute.failed);
+            if failed == 0 && vanished >= Some(1.0) && (now - seen.last).as_seconds_f64() < JUST_NOW_S {
+                self.note(sample, &seen.job_type, Some(seen.last));
+            }
+        }
+        if vanished >= Some(1.0) {
+            self.known.untyped = Some(now);
+        }
+        if vanished.is_some() {
+            self.cover(
+                before(now, sample.cost.effective_ms as f64 / 1e3 * 3.0 + JUST_NOW_S)
+                    .max(self.known_until.unwrap_or(now)),
+                now,
+            );
+        }
+    }
+
+    fn note(&mut self, sample: &Sample, job_type: &str, at: Option<DateTime<Utc>>) {
+        let Some(at) = at else { return };
+        let is_expected =
+            sample.ways.limits.iter().any(|own| own.job_type.is_some() && own.covers(Some(job_type)));
+        let by_type = &mut self.known.by_type;
+        if let Some(known) = by_type.get_mut(job_type) {
+            // A recorded time is worked out anew from each read, so it may seem to move a little.
+            if at > *known + TimeDelta::milliseconds(500) {
+                *known = at;
+            }
+        } else if by_type.len() < Attempts::MAX_TYPES as usize * if is_expected { 2 } else { 1 } {
+            by_type.insert(job_type.to_owned(), at);
+        } else {
+            self.known.untyped = self.known.untyped.max(Some(at));
+        }
+    }
+
+    fn cover(&mut self, from: DateTime<Utc>, until: DateTime<Utc>) {
+        if self.known_until < Some(from) || self.known.known_since > Some(from) {
+            self.known.known_since = Some(from);
+        }
+        self.known_until = self.known_until.max(Some(until));
+    }
+}
+
+fn recorded_or_watched_until(sample: &Sample) -> Option<DateTime<Utc>> {
+    let attempts = &sample.activity.attempts;
+    if attempts.is_current() { attempts.at() } else { Some(sample.taken_at) }
+}

@@ -1,0 +1,76 @@
+//! How the last jobs ended. Times that are called `…_s` are seconds before the moment of the reading that holds them.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+/// A job counts once, also while it waits for a retry.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LastJobs {
+    pub all: FailedJobs,
+    /// Only those with several failures.
+    pub types: BTreeMap<String, FailedJobs>,
+    /// Whether the jobs that failed for good were read.
+    pub has_failed_jobs: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FailedJobs {
+    pub last_failure_s: f64,
+    /// The last 20 jobs, or the last minute's if those are more.
+    pub recent: JobShare,
+    /// At least 20 jobs, back to a failure that's 5 minutes older than the newest.
+    pub lasting: Option<JobShare>,
+    /// The jobs since the last success.
+    pub in_a_row: JobShare,
+    pub has_success: bool,
+    /// Failed jobs whose share isn't known, because the successes of their time aren't.
+    pub surge: Option<Surge>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct JobShare {
+    pub jobs: u64,
+    pub failed: u64,
+    /// The oldest of those failures.
+    pub since_s: f64,
+}
+
+impl JobShare {
+    pub(crate) fn reaches(self, share: f64, least_jobs: u64) -> bool {
+        self.failed as f64 >= share * self.jobs.max(least_jobs) as f64
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Surge {
+    pub jobs: u64,
+    pub since_s: f64,
+    /// Whether jobs are known to have failed far more rarely before.
+    pub is_unusual: bool,
+    /// Whether it's unusual, of one type, and more than first attempts. Successes of other types then don't excuse it.
+    pub stands_out: bool,
+    /// The last failure at the surge's pace, if that's long ago.
+    pub paused_s: Option<f64>,
+}
+
+/// When each type last succeeded.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Successes {
+    pub by_type: BTreeMap<String, DateTime<Utc>>,
+    /// When a job of an unknown type last seemed to succeed. That's only a hint.
+    pub untyped: Option<DateTime<Utc>>,
+    /// Since when no success can have been missed.
+    pub known_since: Option<DateTime<Utc>>,
+}
+
+impl Successes {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
