@@ -7,6 +7,8 @@ use pgwake::diagnosis::{FINDINGS, find};
 
 /// The demo's checklists wait for a finding. They're in a lower layer, so they can only spell its name.
 const AWAITED: &str = "Sign::Finding(\"";
+/// Workers can be stopped, too, and a drill's promise broken. A fleet's filter takes `broken` for any critical queue.
+const PLAIN_WORDS: [&str; 2] = ["stopped", "broken"];
 
 struct Source {
     path: PathBuf,
@@ -34,15 +36,15 @@ fn sources(folder: &Path) -> Vec<Source> {
 fn only_its_own_file_spells_the_name_of_a_finding() {
     let mut wrong = Vec::new();
     for Source { path, code } in sources(Path::new("src")) {
-        // The configuration is a layer below the findings. A test of theirs keeps its list whole.
-        if path.ends_with("config/ignore.rs") {
+        // The configuration is a layer below the findings. A test of theirs keeps its list whole, and its example is parsed.
+        if path.ends_with("config/ignore.rs") || path.ends_with("config/limits.rs") {
             continue;
         }
         let code = code.replace(AWAITED, "");
         for finding in FINDINGS {
             let is_own = path.ends_with(format!("findings/{}.rs", finding.name.replace('-', "_")));
-            // Workers and retries can be stopped, too.
-            let is_plain_word = finding.name == "stopped" && !code.contains("Finding");
+            let is_plain_word = PLAIN_WORDS.contains(&finding.name) && !code.contains("Finding")
+                || finding.name == "broken" && path.ends_with("views/queue_row.rs");
             if !is_own && !is_plain_word && code.contains(&format!("\"{}\"", finding.name)) {
                 wrong.push(format!("{}: {}", path.display(), finding.name));
             }

@@ -232,8 +232,8 @@ fn jobs_that_arrive_without_a_wake_up_are_noticed_at_the_second_sample() {
     };
     expect(&with(2, 0, 0.6), "wake-ups-missing", Level::Warn, "jobs arrive without a wake-up");
     assert_eq!(diagnose(&with(1, 0, 0.6)).name, ONLY_BACKLOG, "one sample may be a coincidence");
-    assert_eq!(diagnose(&with(2, END, 0.6)).name, "healthy", "their wake-up may be on its way");
-    assert_eq!(diagnose(&with(2, 0, 0.4)).name, "healthy", "workers find them soon");
+    assert_eq!(diagnose(&with(2, END, 0.6)).name, ONLY_BACKLOG, "their wake-up may be on its way");
+    assert_eq!(diagnose(&with(2, 0, 0.4)).name, ONLY_BACKLOG, "workers find them soon");
 }
 
 /// A library's worker polls every 30 s. Its last statement isn't LISTEN. Wake-ups stopped `silent` seconds ago, and until
