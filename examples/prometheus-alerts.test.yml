@@ -37,10 +37,12 @@ tests:
               summary: "oban: pgwake can't tell whether work gets done"
               description: Run `pgwake check`. It says why, and names the index if one is missing.
               runbook: pgwake runbook oldest-ready
-  - name: a queue that the role may not read
+  - name: a queue that isn't read warns once
     interval: 1m
     input_series:
-      - series: pgwake_queue_denied{instance="a", queue="oban"}
+      - series: pgwake_queue_unread{instance="a", queue="oban"}
+        values: "1x20"
+      - series: pgwake_health_unknown{instance="a", queue="oban"}
         values: "1x20"
       - series: pgwake_queues_unlisted{instance="a"}
         values: "0x20"
@@ -51,7 +53,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, queue: oban }
             exp_annotations:
               summary: pgwake doesn't read oban
-              description: Run `pgwake check`. Grant what it asks for, or choose the queues with --queue.
+              description: Run `pgwake check`. It names the remedy. Or choose the queues with --queue.
               runbook: docs/many-queues.md
   - name: one outage pages once
     interval: 1m

@@ -47,7 +47,7 @@ groups:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeBlind
-        expr: pgwake_health_unknown == 1
+        expr: pgwake_health_unknown == 1 unless pgwake_queue_unread
         for: 15m
         labels:
           severity: warning
@@ -56,13 +56,13 @@ groups:
           description: Run `pgwake check`. It says why, and names the index if one is missing.
           runbook: pgwake runbook oldest-ready
       - alert: PgwakeQueueUnread
-        expr: pgwake_queue_denied > 0 or pgwake_queues_unlisted > 0
+        expr: pgwake_queue_unread > 0 or pgwake_queues_unlisted > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: "{{ with $labels.target }}{{ . }}: {{ end }}pgwake doesn't read {{ or $labels.queue \"all queues\" }}"
-          description: Run `pgwake check`. Grant what it asks for, or choose the queues with --queue.
+          description: Run `pgwake check`. It names the remedy. Or choose the queues with --queue.
           runbook: docs/many-queues.md
       - alert: PgwakeNotListening
         expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1

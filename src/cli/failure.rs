@@ -5,6 +5,7 @@ use std::io::IsTerminal;
 
 use crate::postgres::{Conninfo, UntrustedOwner};
 use crate::queue::QueueError;
+use crate::sampler::Setup;
 
 /// Why a command failed, in one line.
 #[derive(Debug)]
@@ -15,6 +16,8 @@ pub struct Failure {
     pub(super) untrusted: Option<Box<UntrustedOwner>>,
     /// Set if the command found no queue in this database, so that pgwake can say what it has instead.
     pub(super) no_queue_in: Option<Box<Conninfo>>,
+    /// Whether no profile fits a table of the database, so that a command that only watches may guess one.
+    pub(super) may_guess: bool,
     /// Whether the database can't be reached or has no queue.
     pub(super) is_wrong_place: bool,
     /// Whether the server wants a password, or another one.
@@ -49,6 +52,7 @@ impl Failure {
             line: why.to_string(),
             untrusted: None,
             no_queue_in: None,
+            may_guess: false,
             is_wrong_place: false,
             wants_password: false,
             is_server_busy: false,
@@ -61,7 +65,26 @@ impl Failure {
         let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
         let wants_password = matches!(&error, QueueError::Pg(error) if error.is_about_the_password());
         let is_server_busy = matches!(&error, QueueError::Pg(error) if error.is_server_busy());
-        Self { no_queue_in, wants_password, is_server_busy, ..Self::failed(error) }
+        Self {
+            may_guess: no_queue_in.is_some(),
+            no_queue_in,
+            wants_password,
+            is_server_busy,
+            ..Self::failed(error)
+        }
+    }
+
+    /// The same for a command that only watches.
+    pub(super) fn of_watching(error: QueueError, setup: &Setup) -> Self {
+        let is_misfit = error.lacks_column() && setup.profiles.iter().all(|profile| profile.optional);
+        let mut failure = Self::of_opening(error, &setup.conninfo);
+        if is_misfit {
+            failure.may_guess = true;
+            failure.notes.push(
+                "correct its profile, or write a new one with `pgwake profile suggest TABLE`".to_owned(),
+            );
+        }
+        failure
     }
 
     /// The reason and its notes on one line.

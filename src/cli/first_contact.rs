@@ -36,16 +36,24 @@ pub(super) async fn add_guesses(
     setup: &mut Setup,
     failure: Failure,
 ) -> Result<Candidates, Failure> {
-    if failure.no_queue_in.is_none() {
+    if !failure.may_guess {
         return Err(failure);
     }
+    let is_misfit = failure.no_queue_in.is_none();
     let session = self::connect(&setup.conninfo).await?;
     let found = find_tables(&session, &[], &setup.profiles).await?;
     let is_wanted = |draft: &&Draft| connect.queue.as_ref().is_none_or(|name| name == draft.name());
     let guessed = found.sure().filter(is_wanted).map(|draft| Profile { optional: true, ..draft.profile() });
     let guessed: Vec<Profile> = guessed.collect();
     if guessed.is_empty() {
-        return Err(describe_nothing(connect, &setup.conninfo, &session, found).await);
+        return Err(if is_misfit {
+            failure
+        } else {
+            describe_nothing(connect, &setup.conninfo, &session, found).await
+        });
+    }
+    if is_misfit {
+        print_warnings(&[failure.in_one_line()]);
     }
     setup.profiles.extend(guessed);
     print_warnings(&left_out(&found));

@@ -23,7 +23,8 @@ pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Fail
     {
         notes = queue::release_warnings(&session, &setup.profiles).await;
     }
-    Err(Failure { notes, ..Failure::of_opening(error, &setup.conninfo) })
+    let failure = Failure::of_watching(error, setup);
+    Err(if notes.is_empty() { failure } else { Failure { notes, ..failure } })
 }
 
 /// Opens the queues of these profiles. Fails if there are none.
@@ -38,13 +39,13 @@ pub(super) async fn open_queues(
     if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
         print_warnings(&queue::release_warnings(session, profiles).await);
     }
-    let queue::Found { queues, listing, skipped } = found?;
+    let queue::Found { queues, mut skipped, unlisted, .. } = found?;
     // A role that changes jobs is often meant to reach only some queues.
-    if reach == queue::Reach::Read {
-        print_warnings(&skipped.iter().map(queue::Skipped::describe).collect::<Vec<_>>());
+    if reach == queue::Reach::Change {
+        skipped.clear();
     }
-    print_warnings(&session.left_out());
-    print_warnings(crate::model::describe_unlisted(listing.unlisted).as_slice());
+    print_warnings(&queue::Skipped::warnings(&skipped, session.left_out()));
+    print_warnings(crate::model::describe_unlisted(unlisted).as_slice());
     if queues.is_empty() {
         Err(Failure::of_opening(QueueError::NoQueue(crate::text::clean(&conninfo.dbname)), conninfo))
     } else {

@@ -129,6 +129,15 @@ pub struct Sampling {
     pub longest_sweep: Option<Duration>,
 }
 
+impl Sampling {
+    /// For a command that a person waits for. It reads once, so a statement may take longer than in a sample.
+    pub(crate) fn be_patient(&mut self) {
+        /// pgwake gives a session up after 10 s without an answer.
+        const LONGEST: Duration = Duration::from_secs(8);
+        self.probe_timeout = self.probe_timeout.saturating_mul(10).min(LONGEST).max(self.probe_timeout);
+    }
+}
+
 impl Default for Sampling {
     fn default() -> Self {
         Self {

@@ -169,8 +169,10 @@ impl Checks<'_> {
         if self.lost.is_none() && !libraries.is_empty() {
             match queue::find_queues(self.session, &libraries, &[]).await {
                 Ok(found) => {
-                    let cut = crate::model::describe_unlisted(found.listing.unlisted);
-                    self.found.extend(cut.map(|text| Check::warn("queues", text)));
+                    let cut = crate::model::describe_unlisted(found.unlisted);
+                    let unread = queue::Skipped::warnings(&found.skipped, Vec::new());
+                    self.found
+                        .extend(cut.into_iter().chain(unread).map(|text| Check::warn("queues", text)));
                     queues.extend(found.queues);
                 }
                 Err(error) => self.report_queue_error(error).await,

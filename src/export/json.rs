@@ -25,6 +25,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
         },
         "queues_unlisted": server.unlisted,
         "queues_denied": server.denied,
+        "queues_unread": server.unread.iter().map(|queue| json!({ "queue": queue.name, "reason": queue.reason })).collect::<Vec<_>>(),
         "queues": samples
             .iter()
             .map(|s| with_old_keys(queue(server, s, tracker)))

@@ -28,6 +28,8 @@ pub(crate) struct Report<'a> {
     pub written_by: &'a str,
     /// The first one gets a section even if it's healthy.
     pub queues: Vec<QueueReport<'a>>,
+    /// A line for each reason why queues aren't read.
+    pub unread: Vec<String>,
     pub happened: Vec<Entry>,
     pub done: Vec<Entry>,
     /// Whether `done` would have other people's actions.
@@ -77,6 +79,9 @@ impl Report<'_> {
                 "\nLeft out: {} with problems.",
                 counted((shown.len() - QUEUES) as u64, "more queue")
             );
+        }
+        for line in &self.unread {
+            let _ = writeln!(out, "\nUnknown: {}", quoted(line));
         }
         if !healthy.is_empty() {
             let _ = writeln!(out, "\nHealthy: {}.", counted(healthy.len() as u64, "other queue"));
@@ -251,6 +256,7 @@ pub(crate) fn of_samples<'a>(
         written_at: samples.first().map_or_else(Utc::now, |sample| sample.taken_at),
         written_by: "",
         queues,
+        unread: server.describe_unread(),
         happened,
         done,
         has_audit: audited.is_some(),

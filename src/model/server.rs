@@ -93,30 +93,65 @@ pub struct Server {
     /// Number of queues that aren't read, because there are more than [`MAX_QUEUES`] of their kind.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unlisted: u64,
-    /// The names of the queues that this role may not read.
+    /// The names of the queues that this role may not read. They're among `unread`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub denied: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unread: Vec<UnreadQueue>,
+}
+
+/// A queue that was found, and isn't read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnreadQueue {
+    pub name: String,
+    /// With the remedy.
+    pub reason: String,
+    /// Whether a grant would help.
+    pub is_denied: bool,
+}
+
+impl UnreadQueue {
+    pub(crate) fn describe(&self) -> String {
+        format!("queue {} isn't read: {}", self.name, self.reason)
+    }
 }
 
 impl Server {
     /// A line for each reason why queues aren't read.
     pub(crate) fn describe_unread(&self) -> Vec<String> {
+        const EXPLAINED: usize = 3;
         let mut lines = Vec::from_iter(describe_unlisted(self.unlisted));
-        if let Some(names) = self.name_denied(5) {
-            lines.push(format!("this role may not read {names}; grant it, or choose with --queue"));
+        let (denied, others): (Vec<&UnreadQueue>, Vec<&UnreadQueue>) =
+            self.unread.iter().partition(|queue| queue.is_denied);
+        if !denied.is_empty() {
+            lines.push(format!(
+                "this role may not read {}; grant it, or choose with --queue",
+                list_names(denied, 5)
+            ));
+        }
+        lines.extend(others.iter().take(EXPLAINED).map(|queue| queue.describe()));
+        if others.len() > EXPLAINED {
+            lines.push(format!("not read either: {}", list_names(others.into_iter().skip(EXPLAINED), 5)));
         }
         lines
     }
 
-    pub(crate) fn name_denied(&self, most: usize) -> Option<String> {
-        match self.denied.len() {
-            0 => None,
-            all if all > most => {
-                Some(format!("{} and {} more", self.denied[..most].join(", "), all - most))
-            }
-            _ => Some(self.denied.join(", ")),
+    /// Such as `can't read mail and 2 more`. `None` if all queues that were found are read.
+    pub(crate) fn name_unread(&self, most: usize) -> Option<String> {
+        if self.unread.is_empty() {
+            return None;
         }
+        let verb = if self.unread.iter().all(|queue| queue.is_denied) { "may not" } else { "can't" };
+        Some(format!("{verb} read {}", list_names(&self.unread, most)))
     }
+}
+
+fn list_names<'a>(queues: impl IntoIterator<Item = &'a UnreadQueue>, most: usize) -> String {
+    let names: Vec<&str> = queues.into_iter().map(|queue| queue.name.as_str()).collect();
+    if names.len() > most {
+        return format!("{} and {} more", names[..most].join(", "), names.len() - most);
+    }
+    names.join(", ")
 }
 
 fn is_zero(n: &u64) -> bool {

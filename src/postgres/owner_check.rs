@@ -511,6 +511,13 @@ impl Session {
         self.owner_check.is_some()
     }
 
+    /// Before a new search for queues, which refuses the same owners again unless something has changed.
+    pub(crate) fn forget_refusals(&self) {
+        if let Some(check) = &self.owner_check {
+            check.refused.lock().clear();
+        }
+    }
+
     /// Warnings about tables that aren't read because of their owner, one for each owner.
     pub fn left_out(&self) -> Vec<String> {
         let Some(check) = &self.owner_check else { return Vec::new() };

@@ -129,6 +129,13 @@ impl Session {
         Ok(())
     }
 
+    /// A prepared statement fails once the type of one of its columns has changed.
+    pub(crate) fn forget_plans(&self) {
+        if let Some(plans) = &self.plans {
+            plans.lock().clear();
+        }
+    }
+
     fn known_plan(&self, sql: &str) -> Option<Statement> {
         self.plans.as_ref()?.lock().get(sql).cloned()
     }

@@ -52,6 +52,7 @@ pub struct Session {
     pub(super) settings: Box<SessionSettings>,
     /// `Some` only if the session's role is powerful.
     pub(super) owner_check: Option<Box<OwnerCheck>>,
+    trusted: Box<TrustedOwners>,
     pub(super) pid: i32,
     pub(super) inbox: Arc<Inbox>,
     place: String,
@@ -89,6 +90,7 @@ impl Session {
             prepared: Box::default(),
             settings: Box::default(),
             owner_check: None,
+            trusted: Box::default(),
             pid: 0,
             inbox: Arc::default(),
             place,
@@ -181,7 +183,17 @@ impl Session {
         let (set, row) = join!(biased; self.set(&all), self.query_one(&sql, &[]));
         set?;
         let row = row?;
+        *self.trusted = trusted.clone();
         self.owner_check = row.field::<bool>(1)?.then(|| Box::new(OwnerCheck::new(trusted)));
+        Ok(())
+    }
+
+    /// Forgets what the session has learned about tables, owners and its own role, because the catalog has changed.
+    pub(crate) async fn forget_catalog(&mut self) -> Result<(), Error> {
+        self.forget_plans();
+        let row = self.query_catalog_one(&format!("select {}", owner_check::IS_POWERFUL), &[]).await?;
+        self.owner_check =
+            row.field::<bool>(0)?.then(|| Box::new(OwnerCheck::new((*self.trusted).clone())));
         Ok(())
     }
 

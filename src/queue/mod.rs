@@ -20,9 +20,9 @@ use std::sync::Arc;
 pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{Exceptions, by_case};
 pub(crate) use discover::{
-    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Listing, Reach, SECOND_LOOK, Skipped,
-    WriteReview, find_mistakes, find_queues, find_within, list_queues, open_beyond_reach, open_named,
-    release_warnings, unsupported_releases,
+    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, SECOND_LOOK, Skipped,
+    WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach, open_named, release_warnings,
+    unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};
@@ -271,12 +271,24 @@ impl Queue {
     /// Whether both read their tables in the same way, so that one can stand for both in two databases.
     pub(crate) fn reads_like(&self, other: &Self) -> bool {
         let (a, b) = (&*self.inner, &*other.inner);
-        (&a.profile, &a.sequence, &a.missing, &a.pauses) == (&b.profile, &b.sequence, &b.missing, &b.pauses)
-            && a.library == b.library
+        (&a.profile, &a.missing, &a.completed.zone) == (&b.profile, &b.missing, &b.completed.zone)
+            && self.has_statements_of(other)
+    }
+
+    /// Whether both send the same statements, with the same rights.
+    pub(crate) fn has_statements_of(&self, other: &Self) -> bool {
+        let (a, b) = (&*self.inner, &*other.inner);
+        (&a.sequence, &a.pauses, a.may_write, a.had_workers_table)
+            == (&b.sequence, &b.pauses, b.may_write, b.had_workers_table)
+            && self.means_the_same_as(other)
             && a.completed.doubt == b.completed.doubt
-            && a.completed.zone == b.completed.zone
             && self.facts() == other.facts()
             && self.all_statements() == other.all_statements()
+    }
+
+    /// Whether both take the same rows for the same states and times, so that their figures can be compared.
+    pub(crate) fn means_the_same_as(&self, other: &Self) -> bool {
+        self.inner.library == other.inner.library
     }
 
     /// Whether a table is this queue's own, or another one of its library.

@@ -3,12 +3,15 @@
 use crate::text::clean;
 
 /// Queues created by `pgwake migrate --queue NAME`, and whether each is an outbox. They're recognized by the claim
-/// function named after the table, so a renamed table isn't found.
+/// function named after the table, so a renamed table isn't found. `offset 0` makes each function a lookup by its name.
 pub(super) const OWN: &str = "\
 select c.relname::text as name, p.proname like 'claim_messages_%' as is_outbox
-from pg_class c join pg_namespace n on n.oid = c.relnamespace and n.nspname = 'pgwake'
-join pg_proc p on p.pronamespace = n.oid and p.proname in ('claim_' || c.relname, 'claim_messages_' || c.relname)
-where c.relkind = 'r' and c.relname ~ '^[a-z][a-z0-9_]*$'
+from pg_class c cross join lateral (
+  select proname from pg_proc where pronamespace = c.relnamespace
+    and proname = any (array['claim_' || c.relname, 'claim_messages_' || c.relname]::name[]) offset 0
+) p
+where c.relnamespace = (select oid from pg_namespace where nspname = 'pgwake')
+  and c.relkind = 'r' and c.relname ~ '^[a-z][a-z0-9_]*$'
 order by c.relname";
 
 /// Columns with the percentiles of recovery, wake-up and claim.

@@ -3,7 +3,10 @@
 use std::collections::HashMap;
 
 use super::Recording;
-use crate::model::{Attempts, Event, FailedJobs, JobShare, LastJobs, Outcomes, Pace, Sample, Surge};
+use crate::model::{
+    Attempts, Event, FailedJobs, JobShare, LastJobs, Link, Outcomes, Pace, Sample, Server, Surge,
+    UnreadQueue,
+};
 
 /// In older recordings, missed jobs are a problem only while a job has waited this many seconds.
 const WAITS: f64 = 5.0;
@@ -15,6 +18,11 @@ impl Recording {
     pub(crate) fn upgrade(&mut self) {
         let mut paces = HashMap::new();
         for stamped in &mut self.events {
+            if let Event::Link(Link::Up(server)) = &mut stamped.event
+                && server.unread.is_empty()
+            {
+                add_unread(server);
+            }
             let Event::Sample(sample) = &mut stamped.event else { continue };
             if sample.clients.is_unread() {
                 forget_missed_jobs(sample);
@@ -26,6 +34,14 @@ impl Recording {
                 add_pace(sample, &mut paces);
             }
         }
+    }
+}
+
+/// Such a recording has only the names of the queues that lack a grant.
+fn add_unread(server: &mut Server) {
+    for name in &server.denied {
+        let reason = "this role may not read it".to_owned();
+        server.unread.push(UnreadQueue { name: name.clone(), reason, is_denied: true });
     }
 }
 

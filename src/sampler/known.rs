@@ -12,14 +12,13 @@ use super::standby;
 use crate::model::{Reading, Role, Server, Trouble, describe_unlisted};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, BATCH, CatalogStamp, Found, Listing, Queue, QueueError, Skipped};
+use crate::queue::{self, BATCH, CatalogStamp, Found, Queue, QueueError, Skipped};
 
 pub(super) struct Known {
     pub server: Server,
     pub queues: Vec<Queue>,
     pub read_only_default: Option<ReadOnlyDefault>,
-    pub listing: Listing,
-    /// The catalog just before the listing was made. `None` if it couldn't be read.
+    /// The catalog just before the search. `None` if it couldn't be read, or if the search should be repeated.
     pub stamp: Option<CatalogStamp>,
     pub skipped: Vec<Skipped>,
     release_warnings: Vec<String>,
@@ -31,6 +30,20 @@ pub(super) async fn limit_passes(session: &Session, probe: Duration) -> Result<(
         .await
 }
 
+/// Gives a session the limits of a search for queues, which may take longer than a pass allows. The server gives up before
+/// pgwake does, so that the session stays usable.
+pub(super) async fn limit_search(session: &Session, probe: Duration) -> Result<(), Error> {
+    let lock_limit = server_figures::lock_limit(probe).as_millis().to_string();
+    session
+        .set(&[
+            ("lock_timeout", &lock_limit),
+            ("statement_timeout", "'9s'"),
+            ("enable_bitmapscan", "default"),
+            ("enable_seqscan", "default"),
+        ])
+        .await
+}
+
 impl Known {
     /// Leaves the session ready for passes. `before` are the queues that were open until now.
     pub(super) async fn find(
@@ -39,13 +52,10 @@ impl Known {
         profiles: &[Profile],
         before: &[Queue],
     ) -> Result<Self, QueueError> {
-        let lock_limit = server_figures::lock_limit(setup.sampling.probe_timeout).as_millis().to_string();
-        // Opening the queues may take longer than a pass allows.
-        let limits = [("lock_timeout", lock_limit.as_str()), ("statement_timeout", "'15s'")];
         // In this order: the limits hold for all, and the stamp is older than the listing.
         let (limited, server, read_only_default, stamp, found, release_warnings) = join!(
             biased;
-            session.set(&limits),
+            limit_search(session, setup.sampling.probe_timeout),
             server_figures::server(session),
             server_figures::read_only_default(session),
             CatalogStamp::read(session),
@@ -54,7 +64,9 @@ impl Known {
         );
         let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
         limited?;
-        let Found { queues, listing, skipped } = found?;
+        let found = found?;
+        let stamp = if found.is_provisional { None } else { stamp.ok() };
+        let Found { queues, skipped, unlisted, .. } = found;
         if queues.is_empty() {
             return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
         }
@@ -80,33 +92,30 @@ impl Known {
             read_only,
             pid: session.pid(),
             queues: queues.iter().map(Queue::facts).collect(),
-            unlisted: listing.unlisted,
-            denied: skipped
-                .iter()
-                .filter(|queue| queue.is_denied)
-                .map(|queue| queue.name.clone())
-                .collect(),
+            unlisted,
+            denied: Vec::new(),
+            unread: Vec::new(),
         };
-        Ok(Self {
-            server,
-            queues,
-            read_only_default,
-            listing,
-            stamp: stamp.ok(),
-            skipped,
-            release_warnings,
-        })
+        let mut known =
+            Self { server, queues, read_only_default, stamp, skipped: Vec::new(), release_warnings };
+        for queue in skipped {
+            known.add_skipped(queue);
+        }
+        Ok(known)
+    }
+
+    pub(super) fn add_skipped(&mut self, queue: Skipped) {
+        let unread = queue.unread();
+        if unread.is_denied {
+            self.server.denied.push(unread.name.clone());
+        }
+        self.server.unread.push(unread);
+        self.skipped.push(queue);
     }
 
     /// Warnings about queues that couldn't be opened.
     pub(super) fn unopened(&self, session: &Session) -> Vec<String> {
-        const EXPLAINED: usize = 5;
-        let mut lines = session.left_out();
-        lines.extend(self.skipped.iter().take(EXPLAINED).map(Skipped::describe));
-        if self.skipped.len() > EXPLAINED {
-            lines.push(format!("more queues that aren't read: {}", self.skipped.len() - EXPLAINED));
-        }
-        lines
+        Skipped::warnings(&self.skipped, session.left_out())
     }
 
     /// Warnings about all queues that aren't read, and about unsupported releases of libraries.

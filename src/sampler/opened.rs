@@ -2,23 +2,21 @@
 
 use std::time::{Duration, Instant};
 
+use tokio::join;
 use tokio::sync::watch;
 
-use super::known::Known;
+use super::known::{Known, limit_passes, limit_search};
 use super::server_figures;
 use super::setup::Setup;
-use crate::model::Role;
+use crate::model::{Note, Role};
 use crate::postgres::{Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
-use crate::queue::{self, CatalogStamp, Listing, Queue, QueueError};
+use crate::queue::{self, CatalogStamp, Found, Queue, QueueError};
 
-/// How often the catalog is checked for queues that have come or gone, unless that would use more than
-/// 1/[`LIST_SHARE`] of the time.
+/// How often the catalog is checked for changes, unless that would use more than 1/[`LIST_SHARE`] of the time.
 const LIST_EVERY: Duration = Duration::from_secs(5);
 const LIST_SHARE: u32 = 100;
 const LIST_AT_LEAST_EVERY: Duration = Duration::from_secs(30);
-/// The stamp of the catalog misses a renamed or dropped column.
-const LIST_ANYWAY_AFTER: Duration = Duration::from_secs(120);
 const QUEUES_CHANGED: &str = "the list of queues has changed";
 const TIMES_CHANGED: &str = "the rows show how the table keeps its times";
 
@@ -29,81 +27,152 @@ pub(super) struct Opened {
     /// The profiles that the queues were opened with.
     profiles: Vec<Profile>,
     live_profiles: Option<watch::Receiver<Vec<Profile>>>,
+    probe_timeout: Duration,
     pub(super) list_again_at: Instant,
-    listed_at: Instant,
-    /// Whether the catalog has changed since the queues were last opened.
-    pub(super) is_catalog_new: bool,
+    /// Whether only the queues have changed, so that the session can stay.
+    are_queues_outdated: bool,
+    /// Why the last search for queues failed.
+    search_failure: Option<String>,
+    /// News about the search that nobody was told yet.
+    pub(super) note: Option<Note>,
 }
 
 impl Opened {
-    /// Fails if a table has come or gone since the session started, or if its rows call for another time zone. Checks
-    /// only every few seconds, unless `at_once`.
+    /// Fails if a change of the catalog matters to the queues, or if their rows call for another time zone. Checks only
+    /// every few seconds, unless `at_once`.
     pub(super) async fn ensure_same_tables(&mut self, at_once: bool) -> Result<(), Error> {
         if self.live_profiles.as_ref().is_some_and(|live| live.has_changed().unwrap_or(false)) {
-            return Err(Error::Changed("a profile has changed"));
+            return Err(self.outdate("a profile has changed"));
         }
         let began = Instant::now();
         if began < self.list_again_at && !at_once {
             return Ok(());
         }
-        let listed = self.list_if_changed(at_once).await;
+        let stamp = CatalogStamp::read(&self.session).await.ok();
+        // A search that failed or met a lock has left no stamp. It's repeated at the usual pace.
+        let is_due = self.known.stamp.is_some() || began >= self.list_again_at;
+        if !is_due {
+            return Ok(());
+        }
+        if stamp.is_none() || stamp != self.known.stamp {
+            Box::pin(self.ensure_same_queues()).await?;
+        }
         let in_other_zones = self.known.in_other_zones(&self.session, |_| began).await?;
         let pause = (began.elapsed() * LIST_SHARE).clamp(LIST_EVERY, LIST_AT_LEAST_EVERY);
         self.list_again_at = Instant::now() + pause;
-        match listed {
-            Ok(Some(listing)) if listing != self.known.listing => Err(Error::Changed(QUEUES_CHANGED)),
-            Err(e) if e.is_session_lost() => Err(e),
-            _ if !in_other_zones.is_empty() => Err(Error::Changed(TIMES_CHANGED)),
-            _ => Ok(()),
-        }
+        if in_other_zones.is_empty() { Ok(()) } else { Err(self.outdate(TIMES_CHANGED)) }
     }
 
-    async fn list_if_changed(&mut self, at_once: bool) -> Result<Option<Listing>, Error> {
-        let stamp = CatalogStamp::read(&self.session).await.ok();
-        let is_same = stamp.is_some() && stamp == self.known.stamp;
-        if is_same && !at_once && self.listed_at.elapsed() < LIST_ANYWAY_AFTER {
-            return Ok(None);
-        }
-        let listing = queue::list_queues(&self.session, &self.profiles).await?;
-        self.is_catalog_new |= !is_same;
-        (self.known.stamp, self.listed_at) = (stamp, Instant::now());
-        Ok(Some(listing))
+    /// Makes the next check search, whatever the catalog says.
+    pub(super) fn search_soon(&mut self) {
+        self.known.stamp = None;
+    }
+
+    fn outdate(&mut self, why: &'static str) -> Error {
+        self.are_queues_outdated = true;
+        Error::Changed(why)
     }
 
     /// Whether opening the queues once more would probably show nothing new.
     pub(super) fn is_settled(&self) -> bool {
-        !self.is_catalog_new && self.known.queues.iter().all(Queue::is_settled)
+        self.known.queues.iter().all(Queue::is_settled)
     }
 
-    /// Opens all queues once more. Fails if one has become readable, or if its channels or the figures that lack an index
-    /// have changed.
+    /// Searches for the queues once more, and fails if a new start would read them in another way.
     pub(super) async fn ensure_same_queues(&mut self) -> Result<(), Error> {
-        self.is_catalog_new = false;
-        let found = match queue::find_queues(&self.session, &self.profiles, &self.known.queues).await {
-            Ok(found) => found.queues,
+        let (limited, stamp) = join!(biased; limit_search(&self.session, self.probe_timeout), CatalogStamp::read(&self.session));
+        limited?;
+        let stamp = stamp.ok();
+        let is_catalog_new = stamp != self.known.stamp.take() || stamp.is_none();
+        if is_catalog_new {
+            Box::pin(self.session.forget_catalog()).await?;
+        }
+        let found = queue::find_queues(&self.session, &self.profiles, &self.known.queues).await;
+        limit_passes(&self.session, self.probe_timeout).await?;
+        let found = match found {
+            Ok(found) => found,
             Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e),
-            Err(_) => return Ok(()),
+            Err(error) => {
+                self.note_search(Some(error.to_string()));
+                return Ok(());
+            }
         };
-        for now in &found {
-            let Some(before) = self.known.queues.iter().find(|queue| queue.name() == now.name()) else {
-                return Err(Error::Changed(QUEUES_CHANGED));
+        self.note_search(None);
+        if let Some(change) = self.find_change(&found, is_catalog_new) {
+            return Err(self.outdate(change));
+        }
+        if !found.is_provisional {
+            self.known.stamp = stamp;
+        }
+        Ok(())
+    }
+
+    fn note_search(&mut self, failure: Option<String>) {
+        if failure == self.search_failure {
+            return;
+        }
+        let text = match &failure {
+            Some(why) => format!("can't search for new or changed queues: {why}; trying again"),
+            None => "the search for queues works again".to_owned(),
+        };
+        self.note = Some(Note { warn: failure.is_some(), text });
+        self.search_failure = failure;
+    }
+
+    /// What the rows show may differ from one search to the next. So while the catalog stays the same, only news count.
+    fn find_change(&self, found: &Found, is_catalog_new: bool) -> Option<&'static str> {
+        let Known { queues, skipped, server, .. } = &self.known;
+        if found.queues.len() != queues.len()
+            || found.skipped != *skipped
+            || found.unlisted != server.unlisted
+        {
+            return Some(QUEUES_CHANGED);
+        }
+        for now in &found.queues {
+            let Some(before) = queues.iter().find(|queue| queue.name() == now.name()) else {
+                return Some(QUEUES_CHANGED);
             };
             if !now.missing_figures().has_same_indexes(before.missing_figures()) {
-                return Err(Error::Changed("the indexes have changed"));
+                return Some("the indexes have changed");
             }
             if now.missing_figures().knows_more_than(before.missing_figures()) {
-                return Err(Error::Changed(TIMES_CHANGED));
+                return Some(TIMES_CHANGED);
             }
             if before.may_keep_rows() && !now.may_keep_rows() {
-                return Err(Error::Changed("a guessed table's rows get deleted, so it counts as a queue"));
+                return Some("a guessed table's rows get deleted, so it counts as a queue");
             }
             if before.lacks_channel() && !now.lacks_channel()
                 || now.channels().any(|channel| before.channels().all(|known| known != channel))
             {
-                return Err(Error::Changed("found a new wake-up channel"));
+                return Some("found a new wake-up channel");
+            }
+            if is_catalog_new && !now.missing_figures().is_unchecked() && !now.has_statements_of(before) {
+                return Some("a queue's table or its grants have changed");
             }
         }
-        Ok(())
+        None
+    }
+
+    /// Opens the queues again in the same session, and returns what was known before. `None` if it takes a new session.
+    pub(super) async fn refresh(&mut self, setup: &Setup) -> Result<Option<Known>, QueueError> {
+        if !self.are_queues_outdated || self.session.ended().borrow().is_some() {
+            return Ok(None);
+        }
+        if let Some(live) = &mut self.live_profiles {
+            self.profiles.clone_from(&live.borrow_and_update());
+        }
+        let found = async {
+            self.session.forget_catalog().await?;
+            Known::find(&self.session, setup, &self.profiles, &self.known.queues).await
+        };
+        let found = found.await;
+        self.are_queues_outdated =
+            found.as_ref().is_err_and(|error| !matches!(error, QueueError::Pg(e) if e.is_session_lost()));
+        let mut known = found?;
+        // Only a new login gets a new default, so the change must stay noticeable.
+        known.read_only_default.clone_from(&self.known.read_only_default);
+        self.list_again_at = Instant::now() + LIST_EVERY;
+        Ok(Some(std::mem::replace(&mut self.known, known)))
     }
 
     /// Returns when a person has changed a profile.
@@ -147,7 +216,15 @@ pub(super) async fn open(setup: &Setup, slots: &Slots, before: &[Queue]) -> Resu
         .as_mut()
         .map_or_else(|| setup.profiles.clone(), |live| live.borrow_and_update().clone());
     let known = Known::find(&session, setup, &profiles, before).await?;
-    let listed_at = Instant::now();
-    let list_again_at = listed_at + LIST_EVERY;
-    Ok(Opened { session, known, profiles, live_profiles, list_again_at, listed_at, is_catalog_new: false })
+    Ok(Opened {
+        session,
+        known,
+        profiles,
+        live_profiles,
+        probe_timeout: setup.sampling.probe_timeout,
+        list_again_at: Instant::now() + LIST_EVERY,
+        are_queues_outdated: false,
+        search_failure: None,
+        note: None,
+    })
 }

@@ -1,16 +1,18 @@
 //! Describes which queues have come, gone or been renamed.
 
-use crate::model::{Note, QueueFacts};
+use crate::model::{Note, QueueFacts, Server};
 use crate::text::counted;
 
 /// Changes that get a note of their own. Dropping a schema may remove hundreds of queues.
 const MAX_NOTES: usize = 10;
 
-pub(super) fn describe_changes(before: &[QueueFacts], after: &[QueueFacts]) -> Vec<Note> {
+pub(super) fn describe_changes(before: &[QueueFacts], server: &Server) -> Vec<Note> {
+    let after = &server.queues;
+    let is_unread = |old: &QueueFacts| server.unread.iter().any(|queue| queue.name == old.name);
     let has_name = |all: &[QueueFacts], queue: &QueueFacts| all.iter().any(|q| q.name == queue.name);
     let mut added: Vec<&QueueFacts> = after.iter().filter(|new| !has_name(before, new)).collect();
     let mut notes = Vec::new();
-    for old in before.iter().filter(|old| !has_name(after, old)) {
+    for old in before.iter().filter(|old| !has_name(after, old) && !is_unread(old)) {
         added.retain(|new| new.relation != old.relation);
         notes.push(match after.iter().find(|new| new.relation == old.relation) {
             Some(new) => Note { warn: false, text: format!("{} is now called {}", old.name, new.name) },

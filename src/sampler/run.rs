@@ -12,6 +12,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::attention::{Attention, Shown};
 use super::channel_watch::ChannelWatch;
 use super::glimpses;
+use super::known::Known;
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
 use super::passes::{Batch, Extent, Passes, Site};
@@ -35,7 +36,7 @@ const OTHER_STATEMENTS: u32 = 7;
 const EXTRA_TIME: Duration = Duration::from_secs(2);
 /// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
 const READ_ONLY_CHECK_EVERY: u64 = 2;
-/// Passes between checks for new grants and channels, and for created or dropped indexes.
+/// Passes between searches for what only the rows show, such as a channel.
 const CATALOG_CHECK_EVERY: u64 = 30;
 /// That check is this many times rarer for a dashboard whose tables haven't changed.
 const SETTLED_FACTOR: u64 = 4;
@@ -194,7 +195,7 @@ impl Sampler {
         if self.passes.number > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(true).await?;
         }
-        let rests = Instant::now() < self.check_rests_until && !self.open.is_catalog_new;
+        let rests = Instant::now() < self.check_rests_until;
         if self.passes.number >= self.checked_in_pass + self.passes_between_checks() && !rests {
             self.checked_in_pass = self.passes.number;
             let began = Instant::now();
@@ -332,24 +333,23 @@ impl Sampler {
         }
     }
 
-    /// Opens a new session and looks for queues again.
+    /// Looks for queues again. Opens a new session, unless only they have changed.
     pub async fn reopen(&mut self) -> Result<(), QueueError> {
-        let mut open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
-        if open.session.is_guest() && open.known.read_only_default != self.open.known.read_only_default {
-            // Only a new login gets the new default.
-            open.session.hang_up().await;
-            open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
-        }
-        let before = std::mem::replace(&mut self.open, open).known.server.queues;
-        let after = &self.open.known.server.queues;
-        for old in before {
-            // Another reading of a guessed table has other counts, which aren't jobs that came or went.
-            if old.is_guessed
-                || !after.iter().any(|new| new.name == old.name && new.relation == old.relation)
-            {
-                self.passes.histories.remove(&old.name);
-                self.passes.rewinds.clients.forget(&old.name);
-                self.passes.activity.forget(&old.name);
+        let before = match Box::pin(self.open.refresh(&self.setup)).await? {
+            Some(before) => before,
+            None => self.replace_session().await?,
+        };
+        for old in before.queues {
+            let is_same = |new: &Queue| {
+                new.name() == old.name()
+                    && new.profile().relation() == old.profile().relation()
+                    && new.means_the_same_as(&old)
+            };
+            // Another reading of a table has other counts, which aren't jobs that came or went.
+            if old.profile().is_guessed() || !self.open.known.queues.iter().any(is_same) {
+                self.passes.histories.remove(old.name());
+                self.passes.rewinds.clients.forget(old.name());
+                self.passes.activity.forget(old.name());
             }
         }
         self.passes.rewinds.lag = Lag::default();
@@ -364,6 +364,17 @@ impl Sampler {
         Ok(())
     }
 
+    /// Returns what was known before.
+    async fn replace_session(&mut self) -> Result<Known, QueueError> {
+        let mut open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
+        if open.session.is_guest() && open.known.read_only_default != self.open.known.read_only_default {
+            // Only a new login gets the new default.
+            open.session.hang_up().await;
+            open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
+        }
+        Ok(std::mem::replace(&mut self.open, open).known)
+    }
+
     async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
         let before = self.open.known.server.queues.clone();
         self.reopen().await?;
@@ -373,7 +384,7 @@ impl Sampler {
         let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
         self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
-        for note in describe_changes(&before, &self.open.known.server.queues) {
+        for note in describe_changes(&before, &self.open.known.server) {
             sink.emit(Event::Note(note));
         }
         Ok(())
@@ -410,6 +421,9 @@ impl Sampler {
             };
             for text in self.passes.rewinds.notes.drain(..) {
                 sink.emit(Event::Note(Note { warn: true, text }));
+            }
+            if let Some(note) = self.open.note.take() {
+                sink.emit(Event::Note(note));
             }
             let rhythm = Rhythm {
                 all: pause,
@@ -579,6 +593,10 @@ fn pass_deadline(queues: usize, statement_limit: Duration) -> Duration {
 
 fn error_details(error: &QueueError) -> ErrorDetails {
     match error {
+        // The hint may be all that says why, as with a password file that others can read.
+        QueueError::Pg(Error::Connect { loss, hint, needs_password: true, .. }) => {
+            ErrorDetails { message: format!("{}{hint}", loss.message), ..loss.clone() }
+        }
         QueueError::Pg(e) => e.details(),
         other => ErrorDetails::new(None, other),
     }

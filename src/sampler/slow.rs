@@ -52,7 +52,7 @@ const LARGE_TABLE_SHARE: f64 = 0.05;
 const LARGE_COUNT_SHARE: u32 = 800;
 /// How long a pass waits for the first look at a table whose lists need it.
 const FAST_PASS_WITHIN: Duration = Duration::from_secs(5);
-/// The session is reopened this often, which also notices new grants and indexes.
+/// The queues are searched this often, even if the catalog stays the same.
 const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// Longest pause after a failed pass.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -173,6 +173,11 @@ impl SlowSampler {
         }
     }
 
+    /// Warnings about the queues that the last pass didn't read.
+    pub(crate) fn left_out(&self) -> Vec<String> {
+        self.open.as_ref().map(|open| open.known.left_out(&open.session)).unwrap_or_default()
+    }
+
     /// A queue that the last pass read.
     pub(crate) fn queue(&self, name: &str) -> Option<&Queue> {
         self.open.as_ref()?.known.queues.iter().find(|queue| queue.name() == name)
@@ -186,10 +191,17 @@ impl SlowSampler {
     /// Counts the jobs by type, and reads the other figures only if `is_full`.
     pub(super) async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
-        self.drop_if_tables_changed(false).await;
+        self.follow_tables(false).await;
         let may_get_own = self.open.as_ref().is_some_and(|open| self.slots.may_replace(&open.session));
-        if is_full && (may_get_own || self.opened_at.elapsed() > REOPEN_AFTER) {
+        if is_full && may_get_own {
             self.open = None;
+        }
+        if let Some(open) = &mut self.open
+            && is_full
+            && self.opened_at.elapsed() > REOPEN_AFTER
+        {
+            self.opened_at = Instant::now();
+            open.search_soon();
         }
         self.open_session().await?;
         let Some(opened) = &self.open else { return Ok(Vec::new()) };
@@ -349,10 +361,16 @@ impl SlowSampler {
         done
     }
 
-    async fn drop_if_tables_changed(&mut self, at_once: bool) {
-        if let Some(open) = &mut self.open
-            && with_deadline(open.ensure_same_tables(at_once)).await.is_err()
-        {
+    /// Drops the session if that doesn't work.
+    async fn follow_tables(&mut self, at_once: bool) {
+        let Some(open) = &mut self.open else { return };
+        let follow = async {
+            open.ensure_same_tables(at_once).await.is_ok()
+                || matches!(Box::pin(open.refresh(&self.setup)).await, Ok(Some(_)))
+        };
+        if timeout(OPEN_DEADLINE, follow).await == Ok(true) {
+            self.last.retain(|name, _| open.known.queues.iter().any(|queue| queue.name() == name));
+        } else {
             self.open = None;
         }
     }
@@ -384,7 +402,7 @@ impl SlowSampler {
         };
         let is_new =
             self.open.as_ref().is_some_and(|open| open.known.queues.iter().all(|q| q.name() != name));
-        self.drop_if_tables_changed(is_new).await;
+        self.follow_tables(is_new).await;
         let Opened { session, known, .. } = self.open_session().await.map_err(|e| match e {
             QueueError::Pg(e) => e,
             other => Error::Statement(ErrorDetails::new(None, other)),

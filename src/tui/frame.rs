@@ -98,11 +98,11 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
             let text = format!("▲ list cut: {} not read", counted(server.unlisted, "queue"));
             out.push(part(0, false, vec![ui.piece(text, Role::Warn)]));
         }
-        if let Some(names) = server.name_denied(1) {
+        if let Some(names) = server.name_unread(1) {
             out.push(part(
                 0,
                 false,
-                vec![ui.piece(format!("▲ may not read {}", crate::text::clean(&names)), Role::Warn)],
+                vec![ui.piece(format!("▲ {}", crate::text::clean(&names)), Role::Warn)],
             ));
         }
         let is_standby = server.role == ServerRole::Standby;

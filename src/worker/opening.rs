@@ -130,7 +130,7 @@ async fn open_queues(
         return queue::open_named(session, profiles, names).await;
     }
     let found = queue::find_within(session, profiles, &[], queue::Reach::Change).await?;
-    if let Some(text) = crate::model::describe_unlisted(found.listing.unlisted) {
+    if let Some(text) = crate::model::describe_unlisted(found.unlisted) {
         sink.emit(Event::Note(Note { warn: true, text }));
     }
     Ok(found.queues)

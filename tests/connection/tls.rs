@@ -303,6 +303,20 @@ async fn a_client_certificate_is_shown_to_a_server_that_asks() {
 }
 
 #[tokio::test]
+async fn the_client_certificate_is_read_for_each_connection() {
+    let s = secure();
+    let [cert, key] = ["rotated.crt", "rotated.key"].map(|name| s.files.path(name).display().to_string());
+    let settings =
+        conninfo(&to(s.port, "certified", &format!("sslmode=require sslcert={cert} sslkey={key}")));
+    for (name, is_accepted) in [("certified", true), ("with_cert", false), ("certified", true)] {
+        let issued = s.clients.issue(&Wanted { common_name: name, ..Wanted::default() });
+        s.files.write("rotated.crt", &issued.cert);
+        s.files.write("rotated.key", &issued.key);
+        assert_eq!(Session::connect(&settings, Purpose::Command).await.is_ok(), is_accepted, "{name}");
+    }
+}
+
+#[tokio::test]
 async fn an_exposed_mismatched_missing_or_encrypted_client_key_is_refused() {
     let s = secure();
     let files = Files::new();

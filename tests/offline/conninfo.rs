@@ -267,6 +267,13 @@ fn strings_of_applications_name_the_same_server() {
         "Host=db;Port=6432;Username=me;Password='a;''b';Database=shop;Maximum Pool Size=5;",
         "Server=db:6432; User Id=me; Database=shop",
         "pgsql:host=db;port=6432;dbname=shop;user=me",
+        "postgres://me@db:6432/shop\r",
+        "\"postgres://me@db:6432/shop?sslmode=disable\"\r\n",
+        " 'host=db port=6432 user=me dbname=shop'",
+        "export DATABASE_URL='postgres://me@db:6432/shop'",
+        "host=db user=me password=x dbname=shop port=6432 sslmode=disable TimeZone=Asia/Shanghai",
+        "server=db;port=6432;user id=me;database=shop\r",
+        "user=me;host=db;port=6432;database=shop",
     ] {
         let found = resolve(text, &[]).unwrap_or_else(|e| panic!("{text}: {e}"));
         assert_eq!(found.address(), "me@db:6432/shop", "{text}");
@@ -290,4 +297,25 @@ fn a_parameter_about_tls_is_honoured_or_refused_by_name() {
     assert!(refused("Host=db;Integrated Security=true").contains("Integrated Security"));
     let line = refused("Host=db;Password=hunter;second=half");
     assert!(line.contains("parameter 3") && !line.contains("second"), "{line}");
+}
+
+#[test]
+fn a_plus_is_a_space_only_where_the_driver_says_so() {
+    for (text, name) in [
+        ("jdbc:postgresql://db/shop?ApplicationName=a+b%2Bc", "a b+c"),
+        ("postgresql+psycopg://db/shop?application_name=a+b", "a b"),
+        ("postgres://db/shop?application_name=a+b", "a+b"),
+    ] {
+        assert_eq!(resolve(text, &[]).unwrap().application_name, name, "{text}");
+    }
+    let found = resolve("jdbc:postgresql://db/shop?options=-c+work_mem=1MB", &[]).unwrap();
+    assert_eq!(found.options.as_deref(), Some("-c work_mem=1MB"));
+    assert!(refused("postgres://db/shop?options=-c+work_mem%3D1MB").contains("%20"));
+    assert_eq!(password(&resolve("postgresql+psycopg://me:a+b@db/shop", &[]).unwrap()), secret("a+b"));
+}
+
+#[test]
+fn a_semicolon_in_a_pair_stays_and_a_carriage_return_in_a_variable_goes() {
+    let found = resolve("password=a;user=b dbname=c;d", &[("PGHOST", "db\r"), ("PGUSER", "me\r")]).unwrap();
+    assert_eq!((found.address().as_str(), password(&found)), ("me@db:5432/c;d", secret("a;user=b")));
 }

@@ -7,7 +7,7 @@ use pgwake::diagnosis::{FINDINGS, find};
 
 /// The demo's checklists wait for a finding. They're in a lower layer, so they can only spell its name.
 const AWAITED: &str = "Sign::Finding(\"";
-/// Workers can be stopped, too, and a drill's promise broken. A fleet's filter takes `broken` for any critical queue.
+/// Workers can be stopped, too, and a drill's promise broken. A fleet counts its critical queues as `broken`.
 const PLAIN_WORDS: [&str; 2] = ["stopped", "broken"];
 
 struct Source {

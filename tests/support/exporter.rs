@@ -85,6 +85,17 @@ impl Exporter {
         began.elapsed()
     }
 
+    /// Reads the log up to a line with this text.
+    pub async fn wait_for_line(&mut self, text: &str) {
+        rustix::io::ioctl_fionbio(self.errors.get_ref(), true).unwrap();
+        let mut log = String::new();
+        wait_until(text, DEADLINE, async || {
+            while !log.contains(text) && self.errors.read_line(&mut log).is_ok_and(|bytes| bytes > 0) {}
+            log.contains(text).then_some(())
+        })
+        .await;
+    }
+
     /// Waits until the metrics page satisfies `shows`, and returns the page.
     pub async fn until(&self, what: &str, shows: impl Fn(&str) -> bool) -> String {
         wait_until(what, DEADLINE, async || Some(self.page()).filter(|page| shows(page))).await

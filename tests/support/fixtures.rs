@@ -147,6 +147,7 @@ pub fn server() -> Server {
         queues: vec![queue("jobs", "pgwake_work"), queue("outbox", "pgwake_outbox")],
         unlisted: 0,
         denied: Vec::new(),
+        unread: Vec::new(),
     }
 }
 

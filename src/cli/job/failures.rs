@@ -4,9 +4,9 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::options::hints::same_queue;
-use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print};
+use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
 use crate::diagnosis::why_job_waits::describe_cause;
-use crate::model::{Backlog, Cause, Causes, JobAction};
+use crate::model::{Backlog, Cause, Causes, JobAction, Trouble};
 use crate::queue::Queue;
 use crate::sampler::SlowSampler;
 use crate::text::{clean, count, counted, quote_shell};
@@ -22,17 +22,19 @@ pub struct FailuresArgs {
 
 pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
     let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
+    setup.sampling.be_patient();
     let settings = setup.conninfo.settings().to_vec();
     let mut sampler = Box::new(SlowSampler::new(setup.clone()));
     let backlogs = match sampler.pass().await {
         Ok(backlogs) => backlogs,
         Err(error) => {
-            let failure = Failure::of_opening(error, &setup.conninfo);
+            let failure = Failure::of_watching(error, &setup);
             first_contact::add_guesses(connect, &mut setup, failure).await?;
             *sampler = SlowSampler::new(setup);
             Box::pin(sampler.pass()).await?
         }
     };
+    print_warnings(&sampler.left_out());
     if args.json {
         let all: Vec<_> = backlogs
             .iter()
@@ -45,7 +47,8 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
                         "is_cut": read.map(|c| c.is_cut), "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
             })
             .collect();
-        return print(&format!("{:#}\n", json!(all)));
+        print(&format!("{:#}\n", json!(all)))?;
+        return ensure_read(&backlogs);
     }
     for backlog in &backlogs {
         let options = same_queue(connect, &settings, &backlog.queue);
@@ -55,7 +58,28 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
             print(&format!("{}\n", how_to_retry(queue, &options)))?;
         }
     }
-    Ok(())
+    ensure_read(&backlogs)
+}
+
+/// Otherwise, a script would take a read that failed for "no job has failed".
+fn ensure_read(backlogs: &[Backlog]) -> Outcome {
+    let mut unread = Vec::new();
+    for backlog in backlogs {
+        match backlog.causes.trouble() {
+            None | Some(Trouble::NotApplicable(_)) => {}
+            Some(Trouble::TimedOut) => {
+                unread.push(format!(
+                    "{}: timed out; try again, or raise probe_timeout in [sampling]",
+                    backlog.queue
+                ));
+            }
+            Some(why) => unread.push(format!("{}: {why}", backlog.queue)),
+        }
+    }
+    if unread.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::failed(format!("can't read the failed jobs of {}", unread.join("; "))))
 }
 
 /// The command for a retry, or why pgwake would refuse it.

@@ -20,7 +20,8 @@ pub struct LeasesArgs {
 }
 
 pub(in crate::cli) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
-    let setup = Options::load(connect, args.conninfo)?.watch_setup()?;
+    let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
+    setup.sampling.be_patient();
     let limit = setup.sampling.leases.unsigned_abs();
     let mut sampler = connect_sampler(setup).await?;
     let mut samples = sampler.sample().await?;

@@ -55,7 +55,7 @@ impl Start {
                 Ok(sampler) => return Ok(Started { sampler, profiles, recognized }),
                 Err(failure) => failure,
             };
-            if self.guesses && recognized.is_none() && failure.no_queue_in.is_some() {
+            if self.guesses && recognized.is_none() && failure.may_guess {
                 recognized =
                     Some(Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?.drafts);
                 profiles.send_replace(setup.profiles.clone());

@@ -9,13 +9,15 @@ use tokio::sync::Notify;
 use crate::cli::print_err;
 use crate::config::Settings;
 use crate::diagnosis::Watch;
-use crate::model::{Event, Link, Sink};
+use crate::model::{ErrorDetails, Event, Link, Sink};
 
 pub(in crate::cli) struct State {
     watch: Mutex<Watch>,
     start: Instant,
     /// Whether notes and lost connections go to standard error.
     logs: bool,
+    /// The reason that was last logged for the current outage.
+    logged_loss: Mutex<Option<ErrorDetails>>,
     /// A runner reports all samples of a pass before anything else runs, so this wakes once for each pass.
     pub(super) sampled: Notify,
 }
@@ -31,7 +33,13 @@ impl State {
 
     fn new(settings: &Settings, logs: bool) -> Arc<Self> {
         let watch = Watch::new(settings.thresholds, settings.worker.fallback.as_secs_f64());
-        Arc::new(Self { watch: Mutex::new(watch), start: Instant::now(), logs, sampled: Notify::new() })
+        Arc::new(Self {
+            watch: Mutex::new(watch),
+            start: Instant::now(),
+            logs,
+            logged_loss: Mutex::default(),
+            sampled: Notify::new(),
+        })
     }
 
     pub(in crate::cli) fn watch(&self) -> MutexGuard<'_, Watch> {
@@ -55,6 +63,17 @@ impl Sink for State {
             }
             Event::Link(Link::Down(loss)) if self.logs => {
                 print_err(format_args!("pgwake: lost the connection: {loss}; trying again"));
+                *self.logged_loss.lock() = Some(loss.clone());
+            }
+            Event::Link(Link::Retry { loss, .. }) if self.logs => {
+                if self.logged_loss.lock().replace(loss.clone()).as_ref() != Some(loss) {
+                    print_err(format_args!("pgwake: can't connect: {loss}; trying again"));
+                }
+            }
+            Event::Link(Link::Up(_)) => {
+                if self.logged_loss.lock().take().is_some() {
+                    print_err("pgwake: connected again");
+                }
             }
             Event::Sample(_) => self.sampled.notify_waiters(),
             _ => {}

@@ -293,10 +293,8 @@ impl Database {
         rows.extend(self.watch.newest().next().and_then(of_server));
         if !visit.left_out.is_empty() {
             let why = visit.left_out.join(" · ");
-            let headline = match visit.server.name_denied(3) {
-                Some(names) => format!("may not read {names}"),
-                None => "some queues aren't read".to_owned(),
-            };
+            let headline =
+                visit.server.name_unread(3).unwrap_or_else(|| "some queues aren't read".to_owned());
             rows.push(self.row(RowKind::Database, "left-out", &headline, &why));
         }
         self.rows = rows.into_iter().map(|row| self.own(row)).collect();

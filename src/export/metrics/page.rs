@@ -150,6 +150,12 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
         for queue in &server.denied {
             page.put("pgwake_queue_denied", &[queue], 1.0);
         }
+        for queue in &server.unread {
+            page.put("pgwake_queue_unread", &[&queue.name], 1.0);
+            if watch.fresh(mono).all(|sample| sample.queue != queue.name) {
+                page.put_flag("pgwake_health_unknown", &[&queue.name], true);
+            }
+        }
         // All samples of a pass have the same server-wide figures, so use the first.
         if let Some(sample) = watch.fresh(mono).next() {
             page.put_known(&[], sample, fresh_backlog(watch, sample));

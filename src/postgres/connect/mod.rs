@@ -88,10 +88,11 @@ static LAST: Mutex<BTreeMap<Vec<String>, String>> = Mutex::new(BTreeMap::new());
 
 /// Connects to the first host that accepts, and also returns its `host:port`. The error lists each host's failure.
 pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
+    let conninfo = &Box::new(conninfo.with_current_credentials());
     if conninfo.target != TargetSessionAttrs::PreferStandby {
         return try_hosts(conninfo, application_name).await.map_err(|all| connect_error(conninfo, all));
     }
-    let mut round = conninfo.clone();
+    let mut round = Conninfo::clone(conninfo);
     round.target = TargetSessionAttrs::Standby;
     let mut opened = try_hosts(&round, application_name).await;
     if opened.as_ref().is_err_and(|all| !all.last().is_some_and(|(_, failed)| failed.is_final())) {
@@ -311,7 +312,10 @@ fn connect_error(conninfo: &Conninfo, mut failures: Vec<(String, Failure)>) -> E
         }
     };
     let loss = ErrorDetails { sqlstate, message: conninfo.hide_logins(message) };
-    let hint = connect_hint(&loss, conninfo);
+    let hint = match &conninfo.password_file_problem {
+        Some(problem) if needs_password => format!("; {problem}"),
+        _ => connect_hint(&loss, conninfo),
+    };
     Error::Connect { address: conninfo.address(), hint, loss, needs_password }
 }
 

@@ -69,6 +69,60 @@ fn libpq_name(table: &[(&'static str, &str)], name: &str) -> Option<&'static str
     table.iter().find(|(_, names)| is_among(name, names)).map(|(keyword, _)| *keyword)
 }
 
+/// Whose rules the parameters of a URI follow. Except in libpq, `+` stands for a space.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scheme {
+    Libpq,
+    Jdbc,
+    SqlAlchemy,
+}
+
+impl Scheme {
+    pub(super) fn of(uri: &str) -> Self {
+        let scheme = uri.split_once("://").map_or("", |(scheme, _)| scheme);
+        if scheme.starts_with("jdbc:") {
+            Self::Jdbc
+        } else if scheme.contains('+') {
+            Self::SqlAlchemy
+        } else {
+            Self::Libpq
+        }
+    }
+}
+
+/// A file with the line ends of Windows leaves a carriage return in each value.
+pub(super) fn without_line_end(value: &str) -> &str {
+    value.trim_end_matches(['\r', '\n'])
+}
+
+/// A connection string without what a line of `.env` has around it: the variable, the quotes and the end of the line.
+pub(super) fn without_wrapping(text: &str) -> &str {
+    let text = without_line_end(text);
+    let line = text.trim();
+    if let Some((variable, value)) = line.strip_prefix("export ").unwrap_or(line).split_once('=')
+        && variable.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_')
+        && is_uri(unquoted(value))
+    {
+        return unquoted(value);
+    }
+    let inner = unquoted(line);
+    // Spaces and quotes may belong to a database's name, and a space to the last value of a pair.
+    if is_uri(inner) || inner != line && inner.contains('=') { inner } else { text }
+}
+
+fn unquoted(text: &str) -> &str {
+    for quote in ['"', '\''] {
+        if let Some(inner) = text.strip_prefix(quote).and_then(|rest| rest.strip_suffix(quote)) {
+            return inner;
+        }
+    }
+    text
+}
+
+pub(super) fn is_without_effect(key: &str) -> bool {
+    is_among(&squash(key), WITHOUT_EFFECT)
+}
+
 /// Whether this is a URI for PostgreSQL, also with a driver (`postgresql+psycopg://`) or for JDBC.
 pub(super) fn is_uri(text: &str) -> bool {
     let scheme = text.strip_prefix("jdbc:").unwrap_or(text).split_once("://").map(|(scheme, _)| scheme);
@@ -101,7 +155,7 @@ pub(super) fn set_parameter(
         Some(_) => err(format!(
             "{place}, {key}, isn't supported; say the same with sslmode, sslrootcert or require_auth"
         )),
-        None if is_among(&name, WITHOUT_EFFECT) => Ok(()),
+        None if is_without_effect(key) => Ok(()),
         None => s.set(key, value, Source::Conninfo).map_err(|e| match e.0.contains("did you mean") {
             true => e,
             false => ConninfoError(format!(
@@ -133,9 +187,17 @@ pub(super) fn as_list(text: &str) -> Option<&str> {
         return Some(list);
     }
     let (key, rest) = text.split_once('=')?;
-    let is_known = libpq_name(&OTHER_NAMES, &squash(key)).is_some();
-    let is_host_alone = key == "host" && rest.split_once(';').is_some_and(|(host, _)| !host.contains('='));
-    (is_known && (key.contains(char::is_uppercase) && rest.contains(';') || is_host_alone)).then_some(text)
+    libpq_name(&OTHER_NAMES, &squash(key))?;
+    let (value, after) = rest.split_once(';')?;
+    if keyword(key).is_none() {
+        return Some(text);
+    }
+    // It may be libpq's pairs, with a semicolon in a value.
+    let next = after.split_once('=').map_or("", |(next, _)| next);
+    let is_next_known =
+        [OTHER_NAMES.as_slice(), &CHOICES].iter().any(|names| libpq_name(names, &squash(next)).is_some());
+    let is_list = key == "host" || is_next_known && key != "password";
+    (is_list && !value.contains('=')).then_some(text)
 }
 
 /// Parses such a list. A value may be in quotes, in which a doubled quote stands for one.

@@ -21,6 +21,7 @@ pub(super) use auth::Method;
 pub(super) use choices::CertMode;
 use choices::choose;
 pub use choices::{ChannelBinding, SslMode, TargetSessionAttrs, TlsVersion};
+use dialects::without_line_end;
 pub use hosts::{Endpoint, Host};
 pub(super) use network::Network;
 use parse::parse;
@@ -87,6 +88,10 @@ pub struct Conninfo {
     pub(super) network: Network,
     /// The ways of logging in that `require_auth` accepts.
     pub(super) methods: Vec<Method>,
+    /// The file that has the password, unless one was given or typed. It may not exist yet.
+    password_path: Option<PathBuf>,
+    /// Why that file couldn't be used for this connection.
+    pub(super) password_file_problem: Option<String>,
     settings: Vec<Setting>,
     listen: Option<Box<Conninfo>>,
 }
@@ -101,15 +106,15 @@ impl Conninfo {
             parse(text, &mut s)?;
         }
         for (key, value) in [("host", &options.host), ("port", &options.port), ("user", &options.user)] {
-            if let Some(value) = value.clone().filter(|v| !v.is_empty()) {
-                s.set(key, value, Source::CommandLine)?;
+            if let Some(value) = value.as_deref().map(without_line_end).filter(|v| !v.is_empty()) {
+                s.set(key, value.to_owned(), Source::CommandLine)?;
             }
         }
         service::add_service(&mut s, env)?;
         for keyword in KEYWORDS {
             let Some(variable) = keyword.variable else { continue };
-            if let Some(value) = env(variable).filter(|v| !v.is_empty()) {
-                s.set_missing(keyword.name, value, Source::Variable(variable))?;
+            if let Some(value) = env(variable).as_deref().map(without_line_end).filter(|v| !v.is_empty()) {
+                s.set_missing(keyword.name, value.to_owned(), Source::Variable(variable))?;
             }
         }
         let mut conninfo = Self::from_settings(&s, env)?;
@@ -170,31 +175,46 @@ impl Conninfo {
             warnings: Vec::new(),
             network: Network::read(s)?,
             methods: auth::read_methods(s)?,
+            password_path: None,
+            password_file_problem: None,
             settings: s.describe(),
             listen: None,
         };
         conninfo.settings.extend(found);
         if s.get("password").is_none() {
-            conninfo.read_password_file(s, env);
+            let usual = || Some(PathBuf::from(env("HOME").filter(|h| !h.is_empty())?).join(".pgpass"));
+            conninfo.password_path = s.get("passfile").map(PathBuf::from).or_else(usual);
+            if let Err(warning) = conninfo.read_password_file() {
+                conninfo.warnings.push(warning);
+            }
         }
         conninfo.add_default_settings();
         Ok(conninfo)
     }
 
-    fn read_password_file(&mut self, s: &Settings, env: &dyn Fn(&str) -> Option<String>) {
-        let named = s.get("passfile").map(PathBuf::from);
-        let usual = || Some(PathBuf::from(env("HOME").filter(|h| !h.is_empty())?).join(".pgpass"));
-        let Some(path) = named.or_else(usual) else { return };
-        let file = match PassFile::read(&path) {
-            Ok(file) => file,
-            Err(warning) => return self.warnings.push(warning),
-        };
+    /// Replaces the passwords with those in the file. Fails if the file exists but can't be used.
+    fn read_password_file(&mut self) -> Result<(), String> {
+        let Some(path) = self.password_path.clone() else { return Ok(()) };
+        self.settings.retain(|setting| setting.keyword != "password");
+        for endpoint in &mut self.hosts {
+            endpoint.password = None;
+        }
+        let file = PassFile::read(&path)?;
         for endpoint in &mut self.hosts {
             endpoint.find_password(&file, &self.dbname, &self.user);
         }
-        if self.hosts.iter().any(|endpoint| endpoint.password.is_some()) {
+        if !self.is_without_password() {
             self.add_setting("password", NOT_SHOWN, Source::File(path));
         }
+        Ok(())
+    }
+
+    /// The settings for one connection, with the password and the client certificate that the files have by now.
+    pub(super) fn with_current_credentials(&self) -> Self {
+        let mut current = self.clone();
+        current.tls.find_identity();
+        current.password_file_problem = current.read_password_file().err();
+        current
     }
 
     fn add_setting(&mut self, keyword: &'static str, value: impl AsRef<str>, source: Source) {
@@ -234,28 +254,16 @@ impl Conninfo {
         &self.settings
     }
 
-    /// The same server and role, in another database.
+    /// The same server, role and password, in another database.
     pub(crate) fn with_database(&self, dbname: &str) -> Self {
-        Self { dbname: dbname.to_owned(), listen: None, ..self.clone() }
+        Self { dbname: dbname.to_owned(), listen: None, password_path: None, ..self.clone() }
     }
 
     /// As if `dbname` had been given: the password file is read again, and the LISTEN session follows.
     pub(crate) fn in_database(&self, dbname: &str) -> Self {
         let listen = self.listen.as_ref().map(|listen| Box::new(listen.in_database(dbname)));
-        let mut other = Self { listen, ..self.with_database(dbname) };
-        let setting = |name: &str| self.settings.iter().find(|setting| setting.keyword == name);
-        let path = self.pass_file().map(Path::to_owned).or_else(|| {
-            let named = setting("passfile").map(|setting| PathBuf::from(&setting.value));
-            named
-                .or_else(|| Some(std::env::home_dir()?.join(".pgpass")))
-                .filter(|_| self.is_without_password())
-        });
-        if let Some(file) = path.and_then(|path| PassFile::read(&path).ok()) {
-            for endpoint in &mut other.hosts {
-                endpoint.password = None;
-                endpoint.find_password(&file, dbname, &self.user);
-            }
-        }
+        let mut other =
+            Self { dbname: dbname.to_owned(), listen, ..self.clone() }.with_current_credentials();
         other.settings.retain(|setting| setting.keyword != "dbname");
         other.add_setting("dbname", shown_name(dbname), Source::Conninfo);
         other
@@ -323,6 +331,7 @@ impl Conninfo {
         for endpoint in &mut self.hosts {
             endpoint.password = Some(password.clone());
         }
+        self.password_path = None;
         self.settings.retain(|setting| setting.keyword != "password");
         self.add_setting("password", NOT_SHOWN, Source::Typed);
         self.add_default_settings();

@@ -1,12 +1,13 @@
 //! Parses connection strings. Manual: "Connection URIs", "Keyword/Value Connection Strings".
 
-use super::dialects;
+use super::dialects::{self, Scheme};
 use super::settings::{ConninfoError, Settings, Source, err};
 
 const ENCODE: &str = "percent-encode special characters in it, or use PGPASSWORD";
 
 /// Parses a connection URI, `keyword=value` pairs, or a plain database name.
 pub(super) fn parse(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
+    let text = dialects::without_wrapping(text);
     if dialects::is_uri(text) {
         parse_uri(text, s)
     } else if let Some(list) = dialects::as_list(text) {
@@ -49,7 +50,7 @@ fn parse_uri(uri: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         set(s, "dbname", decode(dbname, "dbname")?)?;
     }
     match query.filter(|q| !q.is_empty()) {
-        Some(query) => parse_query(query, uri.starts_with("jdbc:"), s),
+        Some(query) => parse_query(query, Scheme::of(uri), s),
         None => Ok(()),
     }
 }
@@ -97,20 +98,24 @@ fn parse_hosts(hosts: &str, s: &mut Settings) -> Result<(), ConninfoError> {
     Ok(())
 }
 
-fn parse_query(query: &str, is_jdbc: bool, s: &mut Settings) -> Result<(), ConninfoError> {
+fn parse_query(query: &str, scheme: Scheme, s: &mut Settings) -> Result<(), ConninfoError> {
     // as in libpq, a trailing & is allowed
     for (number, pair) in (1..).zip(query.strip_suffix('&').unwrap_or(query).split('&')) {
         let Some((key, value)) = pair.split_once('=') else {
             return err("connection URI: a parameter after ? needs the form key=value");
         };
-        if value.contains('=') {
+        if scheme == Scheme::Libpq && key == "options" && value.starts_with("-c+") {
+            return err("connection URI: options has a + for a space; in this kind of URI, write %20");
+        }
+        if scheme == Scheme::Libpq && value.contains('=') {
             return err("connection URI: a parameter has two equals signs; write %3D for one in its value");
         }
         let key = decode(key, "parameter")?;
-        let value = decode(value, "parameter's value")?;
+        let value = if scheme == Scheme::Libpq { value.to_owned() } else { value.replace('+', " ") };
+        let value = decode(&value, "parameter's value")?;
         match (key.as_str(), value.as_str()) {
             // JDBC checks the server's certificate then, unless sslmode says otherwise.
-            ("ssl", "true") if is_jdbc => {
+            ("ssl", "true") if scheme == Scheme::Jdbc => {
                 s.set_missing("sslmode", "verify-full".to_owned(), Source::Conninfo)?
             }
             _ => dialects::set_parameter(s, &key, value, &format!("connection URI: parameter {number}"))?,
@@ -182,6 +187,9 @@ fn parse_pairs(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         if value.contains('\0') {
             return err("connection string: a value contains a zero byte");
         }
-        s.set(&key, value, Source::Conninfo)?;
+        // GORM adds TimeZone, and pgx the settings of its pool.
+        if !dialects::is_without_effect(&key) {
+            s.set(&key, value, Source::Conninfo)?;
+        }
     }
 }

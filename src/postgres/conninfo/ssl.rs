@@ -30,17 +30,34 @@ pub struct Tls {
     pub(in crate::postgres) is_direct: bool,
     /// Whether the handshake names the host.
     pub(in crate::postgres) sends_name: bool,
+    /// Where the client certificate is, if there is one.
+    cert_path: Option<PathBuf>,
+    /// Where its key is, unless `sslkey` names one.
+    usual_key_path: Option<PathBuf>,
 }
 
 impl Tls {
+    /// Looks again whether there is a client certificate.
+    pub(super) fn find_identity(&mut self) {
+        if self.cert.is_none() {
+            self.cert = self.cert_path.clone().filter(|file| file.exists());
+        }
+        if self.key.is_none() {
+            self.key = self.usual_key_path.clone().filter(|file| file.exists());
+        }
+    }
+
     pub(super) fn read(
         s: &Settings,
         env: &dyn Fn(&str) -> Option<String>,
         found: &mut Vec<Setting>,
     ) -> Result<Self, ConninfoError> {
         // files in ~/.postgresql are used if they exist. Manual: "SSL Client File Usage"
+        let in_home = |name: &str| {
+            Some(Path::new(&env("HOME").filter(|h| !h.is_empty())?).join(".postgresql").join(name))
+        };
         let mut usual = |keyword: &'static str, name: &str| {
-            let path = Path::new(&env("HOME").filter(|h| !h.is_empty())?).join(".postgresql").join(name);
+            let path = in_home(name)?;
             path.exists().then(|| {
                 let value = crate::text::clean(&path.display().to_string());
                 found.push(Setting { keyword, value, source: Source::Default, note: None });
@@ -69,6 +86,8 @@ impl Tls {
             // as in libpq, a missing file means no certificate: PGSSLCERT=/nowhere is an old way to send none
             cert: path("sslcert").or_else(|| usual("sslcert", "postgresql.crt")).filter(|f| f.exists()),
             key: path("sslkey").or_else(|| usual("sslkey", "postgresql.key")),
+            cert_path: path("sslcert").or_else(|| in_home("postgresql.crt")),
+            usual_key_path: in_home("postgresql.key"),
             crl: match path("sslcrl") {
                 None if crl_dir.is_none() => usual("sslcrl", "root.crl"),
                 file => file,

@@ -1,15 +1,26 @@
-//! A short value that changes whenever a table comes, goes or changes. It spares the search for queues.
+//! A short value that changes with anything in the catalog that decides how queues are read. It spares the search for queues.
 
 use chrono::{DateTime, Utc};
 
 use crate::postgres::{Error, Fields, Session};
 
-/// A table that doubles in size may need an index by now.
+/// A table that doubles in size may need an index by now. Each change of a row of the catalog gives it another `xmin`.
 const STAMP: &str = "\
-select pg_postmaster_start_time(), (select oid::int8 from pg_database where datname = current_database()),
- pg_is_in_recovery(), coalesce(sum(hashtext(concat(oid, relname, relnamespace::regnamespace, relnatts, relowner, relacl,
- floor(ln(greatest(reltuples, 1000)) / ln(2))))), 0)::int8
-from pg_class where oid >= 16384 and relpersistence <> 't'";
+select pg_postmaster_start_time(), (select oid::int8 from pg_database where datname = current_database()), pg_is_in_recovery(),
+ hashtextextended(concat_ws(' ',
+  (select sum(hashtext(concat(oid, relname, relnamespace, relowner, relacl, relrowsecurity,
+                              floor(ln(greatest(reltuples, 1000)) / ln(2)),
+     case when relkind = 'i' then (select indisvalid::text from pg_index where indexrelid = c.oid)
+          when relkind in ('r', 'p', 'v', 'f') and not relispartition
+          then (select sum(xmin::text::int8)::text from pg_attribute where attrelid = c.oid and attnum > 0) end)))
+   from pg_class c where oid >= 16384 and relpersistence <> 't'),
+  (select sum(xmin::text::int8) from pg_namespace where oid >= 2200 and nspname !~ '^pg_'),
+  (select sum(xmin::text::int8) from pg_proc where oid >= 16384),
+  (select sum(xmin::text::int8) from pg_enum where oid >= 16384),
+  (select sum(xmin::text::int8) from pg_rewrite where oid >= 16384),
+  (select sum(xmin::text::int8) from pg_trigger where oid >= 16384),
+  (select sum(hashtext(concat(roleid, ' ', member))) from pg_auth_members where pg_has_role(member, 'member')),
+  current_setting('is_superuser')), 0)";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CatalogStamp {

@@ -16,6 +16,9 @@ impl Queue {
     /// Returns statements that create the missing indexes. Without those indexes, each claim reads the whole table. The
     /// result doesn't depend on the table's size.
     pub async fn missing_claim_indexes(&self, session: &Session) -> Result<Vec<String>, Error> {
+        if !self.inner.has_pages {
+            return Ok(Vec::new());
+        }
         let p = self.profile();
         let (rel, id) = (p.relation(), p.id());
         // The orders in which claims read the table, each with its condition.

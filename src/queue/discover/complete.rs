@@ -226,7 +226,14 @@ fn column_to_watch<'a>(sql: LayoutSql<'a>, stated: &Layout) -> Option<WatchedCol
     zoneless(due).or(zoneless(Role::LockedUntil))?;
     let column = zoneless(Role::CreatedAt).or(zoneless(Role::RunAt))?;
     let is_named = stated.times.get(&column.name).is_some_and(|zone| zone != "unknown");
+    let mut waiting = Vec::new();
+    for rule in sql.rules() {
+        if rule.state == JobState::Ready {
+            waiting.push(rule.condition);
+        }
+    }
     Some(WatchedColumn {
+        waiting,
         column,
         clock: sql.clocks.get(&column.name)?,
         is_stated: stated.zone.is_some() || is_named && !stated.is_guessed,

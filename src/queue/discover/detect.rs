@@ -5,33 +5,21 @@ use std::collections::HashSet;
 
 use super::listing::{Listing, chosen_queue, is_search};
 use super::open::open_each;
+use super::skipped::{Obstacle, Skipped};
 use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Profile, all_builtin};
 use crate::queue::{Problem, Queue, QueueError};
 use crate::text::clean;
 
-/// Open queues, and the listing that they came from.
+/// What a search has found.
 pub(crate) struct Found {
     pub queues: Vec<Queue>,
-    pub listing: Listing,
     pub skipped: Vec<Skipped>,
-}
-
-/// A queue that a search has found, and couldn't open.
-#[derive(Clone, Debug)]
-pub(crate) struct Skipped {
-    pub name: String,
-    pub relation: String,
-    pub why: String,
-    /// Whether a grant would help.
-    pub is_denied: bool,
-}
-
-impl Skipped {
-    pub(crate) fn describe(&self) -> String {
-        format!("queue {} isn't read: {}", self.name, self.why)
-    }
+    /// Number of queues beyond [`MAX_QUEUES`](crate::model::MAX_QUEUES).
+    pub unlisted: u64,
+    /// Whether a lock was in the way, so that another search may find out more.
+    pub is_provisional: bool,
 }
 
 #[derive(Default)]
@@ -43,30 +31,39 @@ struct Opened {
 
 impl Opened {
     fn skip(&mut self, profile: &Profile, error: QueueError) {
-        let why = match &error {
-            QueueError::Problem { problem, .. } => problem.to_string(),
-            other => other.to_string(),
-        };
-        // The session names the tables whose owner isn't trusted.
-        if !matches!(error, QueueError::Pg(Error::Untrusted(_))) {
-            let is_denied = is_denied(&error);
-            self.skipped.push(Skipped {
-                name: profile.name.clone(),
-                relation: profile.relation(),
-                why,
-                is_denied,
-            });
-        }
+        self.skipped.push(Skipped::of(profile, &error));
         self.first_error.get_or_insert(error);
+    }
+
+    /// Keeps queues that were open until now, and weren't opened again. Their figures then say what's wrong.
+    fn keep(&mut self, before: &[Queue], keeps_all: bool) {
+        let mut kept = Vec::new();
+        for old in before {
+            let relation = old.profile().relation();
+            if self
+                .queues
+                .iter()
+                .any(|new| new.name() == old.name() || new.profile().relation() == relation)
+            {
+                continue;
+            }
+            match self.skipped.iter().find(|skipped| skipped.is(old)) {
+                // A lock is only reported for open queues.
+                Some(Skipped { obstacle: Obstacle::Locked, .. }) => kept.push(old.clone()),
+                _ if !keeps_all => {}
+                Some(Skipped { obstacle: Obstacle::Misfit, why, .. }) => {
+                    kept.push(old.without_figures(why))
+                }
+                _ => kept.push(old.clone()),
+            }
+        }
+        self.queues.splice(0..0, kept);
     }
 }
 
-fn is_denied(error: &QueueError) -> bool {
-    match error {
-        QueueError::Problem { problem, .. } => matches!(problem, Problem::NoGrant { .. }),
-        QueueError::Pg(error) => error.trouble() == Trouble::NoPrivilege,
-        QueueError::NoQueue(_) => false,
-    }
+/// Whether the search itself has failed, and not one of its queues.
+fn ends_search(error: &QueueError) -> bool {
+    matches!(error, QueueError::Pg(e) if e.is_session_lost() || e.trouble() == Trouble::TimedOut)
 }
 
 /// Which queues a search opens.
@@ -86,10 +83,10 @@ pub async fn open_all(session: &Session, profiles: &[Profile]) -> Result<Vec<Que
     Ok(find_queues(session, profiles, &[]).await?.queues)
 }
 
-/// Opens queues as [`open_all`] does, and also returns the listing.
+/// Opens queues as [`open_all`] does, and also says which ones it couldn't open.
 ///
-/// `before` are the queues that were open until now. One whose table is gone stays, so that its figures report the
-/// missing table, if the user has named it or if no other queue is left.
+/// `before` are the queues that were open until now. One whose table is gone or doesn't fit any more stays, so that its
+/// figures report that, if the user has named it or if no other queue is left.
 pub(crate) async fn find_queues(
     session: &Session,
     profiles: &[Profile],
@@ -107,17 +104,19 @@ pub(crate) async fn find_within(
 ) -> Result<Found, QueueError> {
     let profiles = &with_found_channels(or_builtin(profiles), before);
     let listing = Listing::read(session, profiles, &[]).await?;
-    let Opened { mut queues, skipped, .. } =
-        open_listed(session, profiles, &listing, before, &[], reach).await?;
-    if queues.is_empty() || chosen_queue(profiles).is_some() {
-        let is_found = |old: &&Queue| {
-            let relation = old.profile().relation();
-            queues.iter().any(|new| new.name() == old.name() || new.profile().relation() == relation)
-        };
-        let missing: Vec<Queue> = before.iter().filter(|old| !is_found(old)).cloned().collect();
-        queues.splice(0..0, missing);
+    let mut opened = open_listed(session, profiles, &listing, before, &[], reach).await?;
+    opened.keep(before, opened.queues.is_empty() || chosen_queue(profiles).is_some());
+    let Opened { queues, mut skipped, first_error } = opened;
+    if let Some(error) = first_error
+        && queues.is_empty()
+    {
+        return Err(error);
     }
-    Ok(Found { queues, listing, skipped })
+    let is_locked = |queue: &Skipped| queue.obstacle == Obstacle::Locked;
+    let is_provisional =
+        skipped.iter().any(is_locked) || queues.iter().any(|queue| queue.missing_figures().is_unchecked());
+    skipped.retain(|queue| !is_locked(queue) || !queues.iter().any(|open| queue.is(open)));
+    Ok(Found { queues, skipped, unlisted: listing.unlisted, is_provisional })
 }
 
 /// Opens only the queues with these names. They're found even beyond the limit of the list.
@@ -128,11 +127,12 @@ pub(crate) async fn open_named(
 ) -> Result<Vec<Queue>, QueueError> {
     let profiles = &or_builtin(profiles);
     let listing = Listing::read(session, profiles, names).await?;
-    Ok(open_listed(session, profiles, &listing, &[], names, Reach::Read).await?.queues)
-}
-
-pub(crate) async fn list_queues(session: &Session, profiles: &[Profile]) -> Result<Listing, Error> {
-    Listing::read(session, &or_builtin(profiles), &[]).await
+    let Opened { queues, first_error, .. } =
+        open_listed(session, profiles, &listing, &[], names, Reach::Read).await?;
+    match first_error {
+        Some(error) if queues.is_empty() => Err(error),
+        _ => Ok(queues),
+    }
 }
 
 /// Opens the queues that [`Reach::Change`] has left out beside the `open` ones, as far as this role can read them.
@@ -195,7 +195,13 @@ async fn open_listed(
         let plain = profiles.iter().filter(|p| p.library.is_none() && p.only_queue.is_none()).cloned();
         let plain = plain.chain(listing.own_profiles()).filter(is_wanted).collect();
         let tables = tables.into_iter().map(|table| table.profile).filter(is_wanted).collect();
-        return open_existing(session, plain, tables, chosen_queue(profiles).is_some(), reach).await;
+        let search = Search {
+            with_table: listing.profiles_with_table(profiles),
+            is_chosen: chosen_queue(profiles).is_some(),
+            is_repeated: !before.is_empty(),
+            reach,
+        };
+        return open_existing(session, plain, tables, search).await;
     }
     let mut required = Vec::new();
     let mut missing = Vec::new();
@@ -215,24 +221,34 @@ async fn open_listed(
         }
     }
     required.retain(is_wanted);
-    let mut queues = open_required(session, required, before).await?;
-    queues.extend(missing);
-    Ok(Opened { queues, ..Opened::default() })
+    let mut opened = open_required(session, required, before).await?;
+    opened.queues.extend(missing);
+    Ok(opened)
 }
 
-/// Opens queues that the user has named. Fails for a missing table, unless its queue is among `before`.
+/// Opens queues that the user has named. Fails if one can't be opened, unless they were open `before`, or its table only
+/// resembles a library's.
 async fn open_required(
     session: &Session,
     profiles: Vec<Profile>,
     before: &[Queue],
-) -> Result<Vec<Queue>, QueueError> {
-    let or_known = |opened| match &opened {
-        Err(QueueError::Problem { queue, problem }) if problem.is_absent() => {
-            before.iter().find(|known| known.name() == queue).cloned().map_or(opened, Ok)
+) -> Result<Opened, QueueError> {
+    let mut found = Opened::default();
+    for (opened, profile) in open_each(session, profiles.clone()).await.into_iter().zip(&profiles) {
+        match opened {
+            Ok(queue) => found.queues.push(queue),
+            Err(QueueError::Problem { queue, problem }) if problem.is_absent() => {
+                let known = before.iter().find(|known| known.name() == queue).cloned();
+                found.queues.push(known.ok_or(QueueError::Problem { queue, problem })?);
+            }
+            Err(e) if ends_search(&e) => return Err(e),
+            Err(e) if !before.is_empty() || profile.library.is_some() && e.lacks_column() => {
+                found.skip(profile, e)
+            }
+            Err(e) => return Err(e),
         }
-        _ => opened,
-    };
-    open_each(session, profiles).await.into_iter().map(or_known).collect()
+    }
+    Ok(found)
 }
 
 fn not_found(profile: &Profile) -> QueueError {
@@ -246,40 +262,46 @@ fn not_found(profile: &Profile) -> QueueError {
     }
 }
 
+struct Search<'a> {
+    with_table: HashSet<&'a str>,
+    /// Whether the user has chosen a queue by name. A plain queue then goes before the libraries' tables.
+    is_chosen: bool,
+    /// Whether a watch searches once more. It goes on with the queues that are left.
+    is_repeated: bool,
+    reach: Reach,
+}
+
 /// Opens the queues whose table exists. Tables outside the schema `pgwake` that only share a name with a profile's table are
-/// skipped. If the user has chosen a queue by name, a plain queue goes before the libraries' `tables`.
+/// left out.
 async fn open_existing(
     session: &Session,
     plain: Vec<Profile>,
     mut tables: Vec<Profile>,
-    is_chosen: bool,
-    reach: Reach,
+    search: Search<'_>,
 ) -> Result<Opened, QueueError> {
+    let Search { with_table, is_chosen, is_repeated, reach } = search;
     let mut queues = Vec::new();
     let mut found = Opened::default();
     for (opened, profile) in open_each(session, plain.clone()).await.into_iter().zip(&plain) {
         let ours = profile.schema == "pgwake";
-        let is_other = !["jobs", "outbox"].contains(&profile.table.as_str());
+        // A queue that somebody created later must not lock out roles that may only use the others.
+        let is_essential = ours && ["jobs", "outbox"].contains(&profile.table.as_str()) && !is_repeated;
         match opened {
             Ok(queue) if queue.inner.completed.has_other_words => {}
             Ok(queue) => queues.push(queue),
-            Err(e) if !ours && is_denied(&e) => found.skip(profile, e),
-            Err(QueueError::Problem { problem, .. }) if problem.is_absent() || !ours => {}
-            // A queue that somebody created later must not lock out roles that may only use the others.
-            Err(e @ QueueError::Problem { .. }) if is_other => found.skip(profile, e),
-            Err(e @ QueueError::Pg(Error::Untrusted(_))) => found.skip(profile, e),
+            Err(e) if ends_search(&e) => return Err(e),
+            Err(QueueError::Problem { problem, .. }) if problem.is_absent() => {}
             // A saved profile may be meant for a table of this name in another database.
-            Err(QueueError::Pg(e)) if !ours && !e.is_session_lost() && e.trouble() != Trouble::TimedOut => {
-                found.skip(profile, e.into());
-            }
-            Err(e) => return Err(e),
+            Err(e) if e.lacks_column() && !ours && !with_table.contains(profile.name.as_str()) => {}
+            Err(e) if is_essential && Obstacle::of(&e) != Obstacle::Untrusted => return Err(e),
+            Err(e) => found.skip(profile, e),
         }
     }
-    let is_default = |queue: &Queue| queue.profile().layout.as_ref().is_some_and(|l| l.channel_is_default);
+    let is_default = |queue: &Queue| queue.profile().is_generic();
     let described: HashSet<String> =
         queues.iter().filter(|q| !is_default(q)).map(|q| q.profile().relation()).collect();
     queues.retain(|queue| !is_default(queue) || !described.contains(&queue.profile().relation()));
-    if is_chosen && !queues.is_empty() {
+    if is_chosen && !(queues.is_empty() && found.skipped.is_empty()) {
         tables.clear();
     }
     let taken: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
@@ -295,20 +317,17 @@ async fn open_existing(
         match opened {
             Ok(queue) => queues.push(queue),
             // The queue exists, so leaving it out would hide it.
-            Err(QueueError::Pg(e)) if e.is_session_lost() || e.trouble() == Trouble::TimedOut => {
-                return Err(e.into());
-            }
+            Err(e) if ends_search(&e) => return Err(e),
             // This role may not read the table, or the profile doesn't match this version of the library.
             Err(e) => found.skip(profile, e),
         }
     }
-    if queues.is_empty()
-        && let Some(error) = found.first_error
-    {
-        return Err(error);
-    }
     // Several profiles may fit one table.
     let mut named: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
-    found.skipped.retain(|skipped| !is_chosen && named.insert(skipped.relation.clone()));
+    found.skipped.retain(|skipped| named.insert(skipped.relation.clone()));
+    if is_chosen && !queues.is_empty() {
+        // The user wants only the queues that have opened. A lock doesn't take one away.
+        found.skipped.retain(|skipped| skipped.obstacle == Obstacle::Locked);
+    }
     Ok(Opened { queues, ..found })
 }

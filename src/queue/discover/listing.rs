@@ -1,6 +1,6 @@
 //! Lists the tables that may be queues. It reads only the catalog, so it's cheap enough to repeat.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use tokio::try_join;
 use tokio_postgres::Row;
@@ -12,38 +12,37 @@ use crate::queue::own_schema::OWN;
 use crate::queue::profile::Profile;
 use crate::text::clean;
 
-/// Arrays with one element per profile: $1 table pattern, $2 schema or empty string, $3 newline-separated columns. A
-/// table matches only if it has all of the profile's columns. $5 is the limit per profile. Schemas and tables with a
+/// Arrays with one element per profile: $1 table pattern, $2 schema or empty string, $3 newline-separated columns, and $7 how
+/// many of them a table must have. A view must have all. $5 is the limit per profile. Schemas and tables with a
 /// name in $4 are the last to be cut. $6 is like $3, for columns that the table must not have.
 const FIND: &str = "\
-select f.nr, f.schema, f.name, f.found from (
-  select p.nr, n.nspname::text as schema, c.relname::text as name,
-         count(*) over (partition by p.nr) as found,
+select f.nr, f.schema, f.name, f.found, f.absent from (
+  select p.nr, n.nspname::text as schema, c.relname::text as name, k.absent,
+         count(*) filter (where k.absent = 0) over (partition by p.nr) as found,
          row_number() over (partition by p.nr
            order by (c.relname = any ($4::text[]))::int + (n.nspname = any ($4::text[]))::int desc,
-                    n.nspname, c.relname) as place
-  from unnest($1::text[], $2::text[], $3::text[], $6::text[])
-       with ordinality p(pattern, schema, columns, lacks, nr)
+                    k.absent, n.nspname, c.relname) as place
+  from (select p.*, string_to_array(p.columns, E'\\n')::name[] as names
+        from unnest($1::text[], $2::text[], $3::text[], $6::text[], $7::int4[])
+             with ordinality p(pattern, schema, columns, lacks, needed, nr) offset 0) p
   join pg_class c on c.relname like p.pattern and c.relkind in ('r', 'p', 'f', 'v') and not c.relispartition
   join pg_namespace n on n.oid = c.relnamespace and (p.schema = '' or n.nspname = p.schema)
+  cross join lateral (
+    select cardinality(p.names) - count(*)::int4 from pg_attribute a
+    where a.attrelid = c.oid and a.attnum > 0 and a.attname = any (p.names)
+  ) k(absent)
   where n.nspname !~ '^pg_(toast|temp)' and n.nspname not in ('pg_catalog', 'information_schema')
-    and case when p.columns = '' then true
-             -- One lookup rules out most tables.
-             when (select a.attnum from pg_attribute a
-                   where a.attrelid = c.oid and a.attname = split_part(p.columns, E'\\n', -1)::name) is null then false
-             else not exists (
-      select from unnest(string_to_array(p.columns, E'\\n')) k(name)
-      where not exists (select from pg_attribute a
-                        where a.attrelid = c.oid and a.attname = k.name and a.attnum > 0 and not a.attisdropped)) end
+    and c.relnatts >= p.needed
+    and k.absent <= case when c.relkind = 'v' and p.schema = '' then 0 else cardinality(p.names) - p.needed end
     and not exists (select from pg_attribute a
                     where a.attrelid = c.oid and p.lacks <> '' and string_to_array(p.lacks, E'\\n')
                           && array[a.attname::text, a.attname || ' ' || format_type(a.atttypid, null)])
 ) f where f.place <= $5
 order by f.nr, f.schema collate \"C\", f.name collate \"C\"";
 
-/// The tables that match a list of profiles. If two listings differ, a queue has come or gone.
+/// The tables that match a list of profiles.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Listing {
+pub(super) struct Listing {
     own: Vec<OwnQueue>,
     tables: Vec<Table>,
     /// Number of queues beyond [`MAX_QUEUES`].
@@ -62,6 +61,8 @@ struct Table {
     profile: usize,
     schema: String,
     name: String,
+    /// The number of the profile's columns that it lacks.
+    absent: i32,
 }
 
 /// A library's table, with its profile filled in.
@@ -83,7 +84,7 @@ pub(super) fn chosen_queue(profiles: &[Profile]) -> Option<&str> {
 
 impl Listing {
     /// Of pgwake's own queues, the `named` ones are the last to be cut.
-    pub(in crate::queue) async fn read(
+    pub(super) async fn read(
         session: &Session,
         profiles: &[Profile],
         named: &[String],
@@ -93,6 +94,11 @@ impl Listing {
         let is_chosen_found = chosen_queue(profiles).is_some() && !own.is_empty();
         let unlisted = if is_chosen_found { 0 } else { own_unlisted + unlisted };
         Ok(Self { own, tables, unlisted })
+    }
+
+    /// The names of the profiles whose table has most of their columns. It isn't just a stranger of the same name.
+    pub(super) fn profiles_with_table<'a>(&self, profiles: &'a [Profile]) -> HashSet<&'a str> {
+        self.tables.iter().filter_map(|table| Some(profiles.get(table.profile)?.name.as_str())).collect()
     }
 
     /// Profiles of the user-defined queues in the `pgwake` schema.
@@ -107,13 +113,22 @@ impl Listing {
     }
 
     /// The libraries' tables, in the order of `profiles`. In a search, a table goes to the first matching profile.
+    /// One that lacks a few columns goes to the profile that it's closest to, and opening it names them.
     pub(super) fn library_tables(&self, profiles: &[Profile]) -> Vec<LibraryTable> {
         let mut taken = HashSet::new();
         let mut found = Vec::new();
+        let mut least_absent: HashMap<(&str, &str), i32> = HashMap::new();
+        for table in &self.tables {
+            let least = least_absent.entry((&table.schema, &table.name)).or_insert(table.absent);
+            *least = table.absent.min(*least);
+        }
         for table in &self.tables {
             let Some(profile) = profiles.get(table.profile).filter(|p| p.library.is_some()) else {
                 continue;
             };
+            if table.absent > least_absent[&(table.schema.as_str(), table.name.as_str())] {
+                continue;
+            }
             let Some(profile) = profile.for_table(&table.schema, &table.name) else { continue };
             if taken.insert((&table.schema, &table.name)) || !is_search(profiles) {
                 found.push(LibraryTable { kind: table.profile, profile });
@@ -148,7 +163,8 @@ pub(super) async fn find_library_table(
             profile.table = table.to_owned();
         }
     }
-    let listing = Listing { tables: list_tables(session, &profiles).await?.0, ..Listing::default() };
+    let mut listing = Listing { tables: list_tables(session, &profiles).await?.0, ..Listing::default() };
+    listing.tables.retain(|table| table.absent == 0);
     Ok(listing
         .library_tables(&profiles)
         .into_iter()
@@ -181,19 +197,24 @@ async fn list_own(
 async fn list_tables(session: &Session, profiles: &[Profile]) -> Result<(Vec<Table>, u64), Error> {
     let patterns: Vec<String> = profiles.iter().map(Profile::table_pattern).collect();
     let schemas: Vec<&str> = profiles.iter().map(|p| p.schema.as_str()).collect();
-    // A plain profile's columns are checked when its queue is opened, which can say what's missing.
-    let columns = |p: &Profile| p.library.as_ref().map(|l| l.has.join("\n")).unwrap_or_default();
-    let columns: Vec<String> = profiles.iter().map(columns).collect();
+    let mut columns = Vec::new();
+    let mut needed = Vec::new();
+    for profile in profiles {
+        let names = Vec::from_iter(BTreeSet::from_iter(profile.column_names()));
+        needed.push(columns_needed(profile, names.len()));
+        columns.push(names.join("\n"));
+    }
     let wanted: Vec<String> = profiles.iter().flat_map(names_of_chosen).collect();
     let lacks = |p: &Profile| p.library.as_ref().map(|l| l.lacks.join("\n")).unwrap_or_default();
     let lacks: Vec<String> = profiles.iter().map(lacks).collect();
-    let params: [Param<'_>; 6] = [
+    let params: [Param<'_>; 7] = [
         (&patterns, Type::TEXT_ARRAY),
         (&schemas, Type::TEXT_ARRAY),
         (&columns, Type::TEXT_ARRAY),
         (&wanted, Type::TEXT_ARRAY),
         (&MAX_QUEUES, Type::INT8),
         (&lacks, Type::TEXT_ARRAY),
+        (&needed, Type::INT4_ARRAY),
     ];
     let (mut tables, mut unlisted) = (Vec::new(), HashMap::new());
     for row in session.query_catalog(FIND, &params).await? {
@@ -203,9 +224,27 @@ async fn list_tables(session: &Session, profiles: &[Profile]) -> Result<(Vec<Tab
         if !wants_one && chosen_suffix(profile).is_none() {
             unlisted.insert(at, beyond_limit(row.field(3)?));
         }
-        tables.push(Table { profile: at, schema: row.field(1)?, name: row.field(2)? });
+        tables.push(Table {
+            profile: at,
+            schema: row.field(1)?,
+            name: row.field(2)?,
+            absent: row.try_get("absent")?,
+        });
     }
     Ok((tables, unlisted.values().sum()))
+}
+
+/// A profile belongs to a table that has most of its columns. It takes more where a stranger may have the name, and
+/// columns such as `id` and `created_at`.
+fn columns_needed(profile: &Profile, columns: usize) -> i32 {
+    let needed = if profile.is_generic() {
+        columns.saturating_sub(1)
+    } else if profile.table.contains('*') {
+        (columns * 4).div_ceil(5)
+    } else {
+        columns / 2 + 1
+    };
+    i32::try_from(needed.min(columns)).unwrap_or(i32::MAX)
 }
 
 fn beyond_limit(found: i64) -> u64 {

@@ -13,6 +13,7 @@ mod partner;
 mod pause_table;
 mod recognize;
 mod releases;
+mod skipped;
 mod statements;
 mod work_plan;
 mod work_review;
@@ -24,13 +25,11 @@ pub(crate) use catalog_stamp::CatalogStamp;
 pub use check_plans::CheckedStatement;
 pub(super) use complete::Completed;
 pub use detect::open_all;
-pub(crate) use detect::{
-    Found, Reach, Skipped, find_queues, find_within, list_queues, open_beyond_reach, open_named,
-};
-pub(crate) use listing::Listing;
+pub(crate) use detect::{Found, Reach, find_queues, find_within, open_beyond_reach, open_named};
 pub use open::{Problem, QueueError};
 pub use recognize::read_table_shape;
 pub(crate) use recognize::{Candidates, ChannelSigns, Draft, find_mistakes};
 pub(crate) use releases::{release_warnings, unsupported_releases};
+pub(crate) use skipped::Skipped;
 pub(crate) use work_review::WriteReview;
 pub(crate) use zone::{LeaseDoubt, SECOND_LOOK};

@@ -34,6 +34,13 @@ pub enum QueueError {
     Pg(#[from] Error),
 }
 
+impl QueueError {
+    /// Whether a table lacks a column of its profile. A guess may still read it.
+    pub(crate) fn lacks_column(&self) -> bool {
+        matches!(self, Self::Problem { problem: Problem::NoColumn { .. }, .. })
+    }
+}
+
 /// Reason why a profile doesn't fit a database. Names are quoted and cleaned.
 #[derive(Debug, thiserror::Error)]
 pub enum Problem {
@@ -332,6 +339,10 @@ impl Queue {
             index_schema = Box::pin(look_up(session, lookup)).await?;
             session.set_index_schema(&relation, index_schema.as_deref());
         }
+        let has_pages = ["r", "p"].contains(&table.kind.as_str());
+        if !has_pages {
+            library.forget_indexes_on(&relation);
+        }
         let builder = LibraryBuilder::new(&profile, &library, &types);
         // Planning every statement is most of the cost of opening a queue.
         let checks_plans = match profile.library {
@@ -343,7 +354,6 @@ impl Queue {
         };
         let trials = if checks_plans { builder.trials() } else { Vec::new() };
         let mut missing = find_missing(session, missing, &trials, &library).await?;
-        let has_pages = ["r", "p"].contains(&table.kind.as_str());
         if has_pages {
             Box::pin(place_states(session, &builder, &mut missing)).await?;
         }

@@ -33,6 +33,11 @@ impl Queue {
         Ok(self.rebuilt(missing, old.types.clone()))
     }
 
+    /// Stands in for the queue while its profile doesn't fit its table.
+    pub(super) fn without_figures(&self, why: &str) -> Self {
+        self.rebuilt(MissingFigures::of_misfit(why), self.inner.types.clone())
+    }
+
     /// The same queue, with claims that also return whole rows.
     pub(crate) fn sending_rows(&self, sent_rows: SentRows) -> Self {
         self.rebuilt(self.inner.missing.clone(), Types { sent_rows, ..self.inner.types.clone() })

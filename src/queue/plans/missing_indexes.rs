@@ -80,6 +80,15 @@ impl MissingFigures {
         missing
     }
 
+    /// No figure of the table can be read.
+    pub(in crate::queue) fn of_misfit(why: &str) -> Self {
+        let mut missing = Self::default();
+        for figure in Part::ALL {
+            missing.add_unknown(figure, &Trouble::Skipped(why.to_owned()));
+        }
+        missing
+    }
+
     /// The first reason for a figure stays.
     fn add_unknown(&mut self, figure: Part, why: &Trouble) {
         if self.unknown.contains_key(&figure) {
@@ -152,6 +161,10 @@ impl MissingFigures {
 
     pub fn why(&self, figure: Part) -> Option<&str> {
         self.unknown.get(&figure).or_else(|| self.unindexed.get(&figure)).map(String::as_str)
+    }
+
+    pub(crate) fn is_unchecked(&self) -> bool {
+        self.is_unchecked
     }
 
     pub(crate) fn has_same_indexes(&self, other: &Self) -> bool {

@@ -433,6 +433,15 @@ impl Library {
         of_source.or_else(|| self.index.get(figure)).or_else(|| self.index.get(state))
     }
 
+    /// A view or a foreign table can't have an index. A profile may still suggest one on the table behind it.
+    pub(in crate::queue) fn forget_indexes_on(&mut self, relation: &str) {
+        let target = format!(" on {relation} ");
+        self.index.retain(|_, sql| !sql.contains(&target));
+        for source in self.states.values_mut().flatten() {
+            source.index.take_if(|sql| sql.contains(&target));
+        }
+    }
+
     pub(super) fn problem(&self) -> Option<String> {
         if self.library.is_empty() || clean(&self.library) != self.library {
             return Some("library: must be a plain, non-empty name".to_owned());

@@ -169,6 +169,11 @@ impl Profile {
             .all(|state| !layout.words(*state).is_empty() || layout.usual_words.contains(state))
     }
 
+    /// Whether it describes a table that any application may have, such as `jobs`.
+    pub(crate) fn is_generic(&self) -> bool {
+        self.layout.as_ref().is_some_and(|layout| layout.channel_is_default)
+    }
+
     pub(crate) fn is_guessed(&self) -> bool {
         self.layout.as_ref().is_some_and(|layout| layout.is_guessed)
     }

@@ -24,6 +24,8 @@ use crate::sampler::unknown_tables::find_tables;
 const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// The same, if the rows may still show a channel or a time zone.
 const REOPEN_UNSETTLED_AFTER: Duration = Duration::from_secs(120);
+/// The same, if nothing would show a change of the catalog, or a lock was in the way.
+const REOPEN_UNSTAMPED_AFTER: Duration = Duration::from_secs(30);
 /// Opening the queues may take this many times as long as reading them.
 const OPENING_EFFORT: u32 = 3;
 /// Seconds after which a ready job counts as waiting.
@@ -206,9 +208,16 @@ impl<'a> Visitor<'a> {
         }
         // Until a search succeeds, each look starts with one.
         self.searched = None;
+        session.forget_refusals();
+        if stamp != before {
+            session.forget_plans();
+        }
         self.known = Box::pin(self.search(session)).await?;
         let is_settled = self.known.iter().flat_map(|known| &known.queues).all(Queue::is_settled);
-        let pause = if is_settled { REOPEN_AFTER } else { REOPEN_UNSETTLED_AFTER };
+        let mut pause = if is_settled { REOPEN_AFTER } else { REOPEN_UNSETTLED_AFTER };
+        if stamp.is_none() || self.known.as_ref().is_some_and(|known| known.stamp.is_none()) {
+            pause = REOPEN_UNSTAMPED_AFTER;
+        }
         self.searched = Some((stamp, Instant::now() + pause.mul_f64(0.5 + fastrand::f64())));
         Ok(())
     }
@@ -218,6 +227,13 @@ impl<'a> Visitor<'a> {
         let before: Vec<Queue> = before.iter().filter(|it| !it.profile().is_guessed()).cloned().collect();
         let found = match Known::find(session, &self.setup, self.profiles, &before).await {
             Err(QueueError::NoQueue(_)) if self.shared.setup.guesses => self.guess(session).await,
+            Err(error)
+                if error.lacks_column()
+                    && self.shared.setup.guesses
+                    && self.profiles.iter().all(|it| it.optional) =>
+            {
+                self.guess(session).await.or(Err(error))
+            }
             found => found,
         };
         let mut known = match found {
@@ -225,7 +241,11 @@ impl<'a> Visitor<'a> {
             found => found?,
         };
         known.queues.iter_mut().for_each(|queue| self.share(queue));
-        self.passes.histories.retain(|name, _| known.queues.iter().any(|queue| queue.name() == name));
+        for old in self.known.iter().flat_map(|known| &known.queues) {
+            if !known.queues.iter().any(|new| new.name() == old.name() && new.means_the_same_as(old)) {
+                self.passes.histories.remove(old.name());
+            }
+        }
         self.passes.activity.forget_plans();
         self.passes.census.surveys.forget_queues();
         self.left_out = known.left_out(session);
@@ -242,13 +262,7 @@ impl<'a> Visitor<'a> {
         }
         let mut known = Known::find(session, &self.setup, &guessed, &[]).await?;
         for (table, error) in found.unread {
-            let is_denied = error.trouble() == Trouble::NoPrivilege;
-            known.skipped.push(Skipped {
-                name: table.clone(),
-                relation: table,
-                why: error.to_string(),
-                is_denied,
-            });
+            known.add_skipped(Skipped::of_table(table, error));
         }
         Ok(known)
     }

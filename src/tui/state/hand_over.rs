@@ -46,6 +46,7 @@ fn report(app: &App, now: Now) -> Report<'_> {
         written_at: app.server_now(now),
         written_by: &app.setup.operator,
         queues: app.queue().into_iter().chain(others).map(|queue| of_queue(app, queue, now)).collect(),
+        unread: world.server.as_ref().map(|server| server.describe_unread()).unwrap_or_default(),
         happened: world.log.newest().rev().filter(is_trouble).map(entry).collect(),
         done,
         has_audit: world.has_audit,

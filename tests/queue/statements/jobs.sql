@@ -85,14 +85,18 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (x.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ended e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
                order by e.ago limit 25) x) end,
@@ -166,14 +170,18 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (x.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ended e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
                order by e.ago limit 25) x) end,
@@ -194,14 +202,18 @@ select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (f.error)::text offset 0) pgwake_error(e)), f.ended, f.waits
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (f.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), f.ended, f.waits
 from (
 (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, false from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
 union all
@@ -209,7 +221,7 @@ union all
 union all
 (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
 union all
-(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') limit $1) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
+(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
 ) f(id, kind, error, ended, waits);
 
 -- claim
@@ -958,14 +970,18 @@ select * from (
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, null::int8 as p2, null::text as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (t."last_error")::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, null::int8 as p2, null::text as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
     else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (t."last_error")::text offset 0) pgwake_error(e)) as full_error, left((t."locked_by")::text, 512) as worker from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
@@ -998,14 +1014,18 @@ select * from (
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (t."last_error")::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, octet_length((t."payload")::text)::int8 as p2, left((t."payload")::text, 4096) as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (t."last_error")::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, null::int8 as expiries, left((t."status")::text, 512) as status, left(null::text, 512) as key, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as created, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end as finished, case when pgwake_state = 'running' then case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end end as until, pg_column_size(t."payload")::int8 as p1, octet_length((t."payload")::text)::int8 as p2, left((t."payload")::text, 4096) as p3, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as run_at, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started, case when pgwake_state = 'blocked' then left(null::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
     else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (t."last_error")::text offset 0) pgwake_error(e)) as full_error, left((t."locked_by")::text, 512) as worker from "pgwake"."jobs" t, lateral (select case when (t."status" = 'running') then 'running' when (t."status" = 'ready' and t."run_at" <= now()) then 'ready' when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled' when (t."status" = 'failed') then 'failed' when (t."status" = 'done') then 'done' end) one(pgwake_state) where (t."id" = $1::text::bigint) limit 1)
 ) one limit 1;
@@ -1016,14 +1036,18 @@ select * from (
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'running') and ($4::text is null or $4::text = 'running') order by t."locked_until", t."id" limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1036,14 +1060,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and ($4::text is null or $4::text = 'ready') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1056,14 +1084,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and ($4::text is null or $4::text = 'scheduled') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1076,14 +1108,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from "pgwake"."jobs" t where (t."status" = 'failed') and ($4::text is null or $4::text = 'failed') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1096,14 +1132,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries
        from (select * from "pgwake"."jobs" t order by t."id" desc limit $1) t where (t."status" = 'done') and ($4::text is null or $4::text = 'done') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1146,7 +1186,7 @@ with logged as materialized (
   (select (t."id")::text, coalesce((t."job_type")::text, ''),
           case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
           coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
   union all
   (select f.id, f.kind, f.ago, f.ago, true, true
    from (select (t."id")::text, coalesce((t."job_type")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."finished_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz), null::float8), t."last_error"::text like 'given up by %'
@@ -1257,14 +1297,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1290,14 +1334,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1317,14 +1365,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1344,14 +1396,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1371,14 +1427,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1616,18 +1676,22 @@ select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case whe
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (r.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
 from (
   (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8, (t."last_error")::text,
           true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz) < -30)
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8 >= 2)
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8 >= 2)
   union all
   (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, (t."last_error")::text,
           true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz) < -30)
@@ -1724,14 +1788,18 @@ limit $2;
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'running') and ($4::text is null or $4::text = 'running') order by t."locked_until", t."id" limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1745,14 +1813,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and ($4::text is null or $4::text = 'ready') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1766,14 +1838,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and ($4::text is null or $4::text = 'scheduled') order by (t."run_at") limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1787,14 +1863,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from "pgwake"."jobs" t where (t."status" = 'failed') and ($4::text is null or $4::text = 'failed') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1808,14 +1888,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t."id")::text, 1024) as id, coalesce((t."job_type")::text, '') as kind, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, null::int8 as expiries, (t."payload") as payload
        from (select * from "pgwake"."jobs" t order by t."id" desc limit $1) t where (t."status" = 'done') and ($4::text is null or $4::text = 'done') order by t."id" desc limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)

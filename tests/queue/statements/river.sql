@@ -87,14 +87,18 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (x.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ended e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
                order by e.ago limit 25) x) end,
@@ -185,14 +189,18 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (x.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ended e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
                order by e.ago limit 25) x) end,
@@ -289,14 +297,18 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (x.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ended e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
                order by e.ago limit 25) x) end,
@@ -376,14 +388,18 @@ select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minu
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (x.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ended e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
                order by e.ago limit 25) x) end,
@@ -422,14 +438,18 @@ select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (f.error)::text offset 0) pgwake_error(e)), f.ended, f.waits
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (f.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), f.ended, f.waits
 from (
 (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, false from "public"."river_job" t where (t.state = 'discarded') limit $1)
 union all
@@ -592,14 +612,18 @@ select * from (
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, null::int8 as p2, null::text as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
     else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available' and t.scheduled_at <= now()) then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'available' and t.scheduled_at > now()) then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
@@ -631,14 +655,18 @@ select a.number::int8, case when (a.at::timestamptz) > '-infinity' and (a.at::ti
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (a.error)::text offset 0) pgwake_error(e))
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (a.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
 from (
   select a.* from (select t.* from "public"."river_job" t where (t.id = $1::text::bigint) limit 1) t
   cross join lateral (
@@ -658,14 +686,18 @@ select * from (
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, null::int8 as expiries, left((t.state)::text, 512) as status, left(null::text, 512) as key, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as created, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as finished, case when pgwake_state = 'running' then case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end end as until, pg_column_size(t.args)::int8 as p1, octet_length((t.args)::text)::int8 as p2, left((t.args)::text, 4096) as p3, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as run_at, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started, case when pgwake_state = 'blocked' then left(('the application to make it available')::text, 512) end as waits_for, (select case when e is null or length(left(e, 8000 + 1)) <= 8000 then e
     else concat_ws(chr(10), left(e, 4000), '[...]', right(e, 3000)) end
    from (select (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text offset 0) pgwake_error(e)) as full_error, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as worker from "public"."river_job" t, lateral (select case when (t.state = 'running') then 'running' when (t.state = 'available' and t.scheduled_at <= now()) then 'ready' when (t.state = 'scheduled') then 'scheduled' when (t.state = 'retryable') then 'scheduled' when (t.state = 'available' and t.scheduled_at > now()) then 'scheduled' when (t.state = 'discarded') then 'failed' when (t.state = 'completed') then 'done' when (t.state = 'cancelled') then 'cancelled' when (t.state = 'pending') then 'blocked' end) one(pgwake_state) where (t.id = $1::text::bigint) limit 1)
 ) one limit 1;
@@ -676,14 +708,18 @@ select * from (
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -696,14 +732,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -716,14 +756,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'scheduled') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -736,14 +780,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -756,14 +804,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -776,14 +828,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'discarded') and ($4::text is null or $4::text = 'failed') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -796,14 +852,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from (select * from "public"."river_job" t order by t.id desc limit $1) t where (t.state = 'completed') and ($4::text is null or $4::text = 'done') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -816,14 +876,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'cancelled') and ($4::text is null or $4::text = 'cancelled') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -836,14 +900,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
        from "public"."river_job" t where (t.state = 'pending') and ($4::text is null or $4::text = 'blocked') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -966,14 +1034,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1011,14 +1083,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1038,14 +1114,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1065,14 +1145,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1092,14 +1176,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1119,14 +1207,18 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (s.error)::text offset 0) pgwake_error(e)) end
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
@@ -1221,14 +1313,18 @@ select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case whe
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (r.error)::text offset 0) pgwake_error(e)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (r.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
 from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (t.attempt)::int8, (case when jsonb_typeof(t.metadata -> 'river:rescue_count') = 'number'
      then (t.metadata ->> 'river:rescue_count')::numeric end)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text,
@@ -1367,14 +1463,18 @@ limit $2;
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1388,14 +1488,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1409,14 +1513,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'scheduled') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1430,14 +1538,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1451,14 +1563,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1472,14 +1588,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'discarded') and ($4::text is null or $4::text = 'failed') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1493,14 +1613,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from (select * from "public"."river_job" t order by t.id desc limit $1) t where (t.state = 'completed') and ($4::text is null or $4::text = 'done') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1514,14 +1638,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'cancelled') and ($4::text is null or $4::text = 'cancelled') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)
@@ -1535,14 +1663,18 @@ union all
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
       case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(e, 1) in ('}', ']')
-      then case when length(e) <= 5000 then e else left(e, 2000) || ' [...] ' || right(e, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(e, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
       case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
       case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
       case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
       case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select (b.error)::text offset 0) pgwake_error(e)), b.expiries
+   from (select case when octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
  from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
        from "public"."river_job" t where (t.state = 'pending') and ($4::text is null or $4::text = 'blocked') limit $1) b
  where ($2::text is null or md5(b.kind) = $2::text)

@@ -8,7 +8,8 @@ use tokio_postgres::types::Type;
 
 use super::evidence::{Evidence, SEVERAL};
 use crate::postgres::{Error, Fields, Param, Session};
-use crate::queue::profile::{Kind, Shape};
+use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes};
+use crate::queue::profile::{Column, Kind, Library, Shape};
 use crate::text::quote_literal;
 
 /// Rows with the highest keys.
@@ -39,13 +40,39 @@ struct Source {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Probe {
     rows: String,
+    waiting: Option<String>,
     heartbeats: Option<String>,
 }
 
 impl Probe {
     /// `time` is an expression over the row `t`.
     pub(super) fn new(shape: &Shape, time: &str) -> Self {
-        Self { rows: latest(time, &format!("({}) t", newest_rows(shape))), heartbeats: None }
+        Self { rows: latest(time, &format!("({}) t", newest_rows(shape))), waiting: None, heartbeats: None }
+    }
+
+    /// Unless the key counts up, new rows may be in any page that had room. So the first waiting jobs count, too, as far as
+    /// they can be found at a bounded cost. Each of the `conditions` selects some of them.
+    pub(super) async fn add_waiting(
+        &mut self,
+        session: &Session,
+        shape: &Shape,
+        time: &str,
+        conditions: &[String],
+    ) -> Result<(), Error> {
+        if key_of(shape).is_some_and(|key| key.kind == Kind::Integer) || conditions.is_empty() {
+            return Ok(());
+        }
+        let relation = shape.relation();
+        let select =
+            |condition| format!("(select * from {relation} t where {condition} limit {NEWEST_ROWS})");
+        let parts: Vec<String> = conditions.iter().map(select).collect();
+        let rows = parts.join("\nunion all ");
+        match is_affordable(session, &rows).await {
+            Ok(true) => self.waiting = Some(latest(time, &format!("({rows}) t"))),
+            Err(e) if e.is_session_lost() => return Err(e),
+            _ => {}
+        }
+        Ok(())
     }
 
     /// `workers` is the profile's `workers.select`.
@@ -57,13 +84,18 @@ impl Probe {
     /// Takes one more look, and returns the evidence of all looks. A table that's locked or slow adds nothing.
     pub(super) async fn look(&self, session: &Session, zones: &[String]) -> Result<Evidence, Error> {
         let params: [Param<'_>; 1] = [(&zones, Type::TEXT_ARRAY)];
-        let (present, rows, heartbeats) = join!(
+        let (present, rows, waiting, heartbeats) = join!(
             session.query_catalog_one(PRESENT, &params),
             read_times(session, Some(&self.rows)),
+            read_times(session, self.waiting.as_deref()),
             read_times(session, self.heartbeats.as_deref())
         );
         let (present, mut times) = (present?, rows?);
         if let Some(times) = &mut times {
+            // A row may be among both, and must not count twice.
+            let mut waiting = waiting?.unwrap_or_default();
+            waiting.retain(|time| !times.contains(time));
+            times.extend(waiting);
             times.extend(heartbeats?.unwrap_or_default());
             times.sort_by(|a, b| b.total_cmp(a));
             times.truncate(SEVERAL);
@@ -96,9 +128,20 @@ fn latest(time: &str, rows: &str) -> String {
     )
 }
 
+async fn is_affordable(session: &Session, sql: &str) -> Result<bool, Error> {
+    let plan = session.explain(AS_MONITOR, sql, &[]).await?;
+    let plan = &plan[0]["Plan"];
+    let sizes = sizes(session, &relations(plan)).await?;
+    Ok(flaw(plan, &sizes, Affordable::every_second(&Library::default())).is_none())
+}
+
+fn key_of(shape: &Shape) -> Option<&Column> {
+    shape.column(shape.key.first()?)
+}
+
 fn newest_rows(shape: &Shape) -> String {
     let relation = shape.relation();
-    match shape.key.first().and_then(|name| shape.column(name)) {
+    match key_of(shape) {
         Some(key) if key.kind == Kind::Integer => {
             format!("select * from {relation} t order by {} desc limit {NEWEST_ROWS}", key.sql())
         }

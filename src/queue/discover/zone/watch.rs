@@ -3,6 +3,7 @@
 use super::evidence::Evidence;
 use super::offsets;
 use super::probe::Probe;
+use crate::model::JobState;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::{Clock, Column, Library, Profile, Shape};
 use crate::text::{clean, quote_literal};
@@ -55,10 +56,19 @@ impl ZoneWatch {
         // Any zone will do for the SQL of the probe, because it takes times as they're stored.
         let mut filled = library.clone();
         filled.set_zone(Some(UTC.to_owned()));
+        let mut waiting = Vec::new();
+        for source in
+            [JobState::Ready, JobState::Scheduled].into_iter().flat_map(|state| filled.sources(state))
+        {
+            if source.from.is_none() && source.only_if.is_none() {
+                waiting.push(source.condition.clone());
+            }
+        }
         let started = filled.job.started_at.filter(|sql| library.job.started_at.as_ref() == Some(sql));
         let time = started
             .map_or_else(|| column.sql(), |started| format!("greatest({}, {started})", column.sql()));
         let mut probe = Probe::new(shape, &time);
+        Box::pin(probe.add_waiting(session, shape, &time, &waiting)).await?;
         if let Some(workers) = filled.workers
             && holds(session, workers.only_if.as_deref()).await?
         {
@@ -93,7 +103,9 @@ impl ZoneWatch {
             time =
                 format!("case when {time} <= now() at time zone {} then {time} end", quote_literal(zone));
         }
-        let mut watch = Self::new(profile, Probe::new(shape, &time), server_zone);
+        let mut probe = Probe::new(shape, &time);
+        Box::pin(probe.add_waiting(session, shape, &time, &watched.waiting)).await?;
+        let mut watch = Self::new(profile, probe, server_zone);
         watch.zones = vec![zone.to_owned()];
         if !watched.is_stated {
             watch.zones.extend([UTC, server_zone].map(str::to_owned));
@@ -185,6 +197,8 @@ pub(in crate::queue) struct WatchedColumn<'a> {
     pub is_stated: bool,
     /// Whether it holds due times, which may be in the future.
     pub is_due: bool,
+    /// Conditions for the jobs that wait, whether or not they're due.
+    pub waiting: Vec<String>,
 }
 
 async fn holds(session: &Session, condition: Option<&str>) -> Result<bool, Error> {

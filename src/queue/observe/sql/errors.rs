@@ -13,6 +13,8 @@ const START: u32 = 1_200;
 const END: u32 = 700;
 /// An error of more bytes than this is only searched if it starts like a trace or like JSON.
 const HUGE: u32 = 100_000;
+/// Of an error of more bytes than this, only both ends are searched. A cause may follow thousands of frames.
+const SEARCHED: u32 = 1_200_000;
 /// JSON up to this many characters is read whole, because any of its fields may count.
 const JSON: u32 = 5_000;
 /// An error up to this many characters is shown whole. It fits into a cleaned block.
@@ -37,14 +39,27 @@ impl Types {
             last("e", &frame, START)
         );
         let inner = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      ");
+        let is_one_line = format!("left(e, {START}) !~ ('^[[{{]|' || chr(10))");
+        // Each function would decompress the stored value again, so `e || ''` does that once.
+        let searched = format!(
+            "case when e is null or octet_length(e) <= {HUGE} or {is_one_line} then e\n      \
+             when octet_length(e) <= {SEARCHED} then e || ''\n      \
+             else concat(left(e, {half}), {gap}, {end}) end",
+            half = SEARCHED / 2,
+            end = last_bytes(SEARCHED / 2),
+        );
+        let ending =
+            format!("case when octet_length(e) <= {HUGE} then e else {} end", last_bytes(4 * SHORT));
         let excerpt = format!(
             "(select case when e is null or octet_length(e) <= {SHORT} then e\n    \
-             when octet_length(e) > {HUGE} and left(e, {START}) !~ ('^[[{{]|' || chr(10)) then left(e, {END})\n    \
+             when octet_length(e) > {HUGE} and {is_one_line} then left(e, {END})\n    \
              when strpos(e, {frame}) > 0 then concat({python})\n    \
-             when left(e, 1) in ('{{', '[') and right(e, 1) in ('}}', ']')\n      \
-               then case when length(e) <= {JSON} then e else left(e, {SHORT}) || {gap} || right(e, {SHORT}) end\n    \
-             else concat(left(e, {START}), {gap}, right(e, {END}), chr(10) || coalesce({inner})) end\n   \
-             from (select ({error})::text offset 0) pgwake_error(e))"
+             when left(e, 1) in ('{{', '[') and right(ending, 1) in ('}}', ']')\n      \
+               then case when length(left(e, {JSON} + 1)) <= {JSON} then e else left(e, {SHORT}) || {gap} || right(ending, {SHORT}) end\n    \
+             else concat(left(e, {START}), {gap}, right(ending, {END}), chr(10) || coalesce({inner})) end\n   \
+             from (select {searched}\n    \
+               from (select ({error})::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),\n    \
+               lateral (select {ending}) pgwake_end(ending))"
         );
         self.sendable(excerpt)
     }
@@ -58,6 +73,15 @@ impl Types {
             literal(GAP.trim())
         ))
     }
+}
+
+/// The end of `e`, in whole characters. `right` would count all characters of the text first.
+fn last_bytes(bytes: u32) -> String {
+    let continuations: String = (0x80..0xc0).map(|byte| format!("{byte:x}")).collect();
+    format!(
+        "case when getdatabaseencoding() <> 'UTF8' then right(e, {bytes}) else convert_from(ltrim(\
+         substr(convert_to(e, 'UTF8'), octet_length(e) - {bytes}), decode('{continuations}', 'hex')), 'UTF8') end"
+    )
 }
 
 /// A literal on one line, so that indenting a statement doesn't change it.
