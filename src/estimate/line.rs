@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 
 use super::observation::FirstJobs;
 use crate::diagnosis::constants::{
-    FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, WAITS_S,
+    FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
 };
 use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample};
 use crate::queue::FirstJob;
@@ -29,6 +29,8 @@ pub(super) struct Departures {
     pub vanished: bool,
     /// Whether the very first job is among them.
     pub first_left: bool,
+    /// Whether a job has started that became due together with the first.
+    pub front_moved: bool,
 }
 
 #[derive(Default)]
@@ -45,10 +47,14 @@ impl LineWatch {
 
     /// `new_runs` began since the last pass.
     pub(super) fn update(&mut self, read: &FirstJobs, new_runs: &[&Lease]) -> Departures {
-        let mut left = Departures::default();
-        // A job that starts without having been among the first was behind them all.
-        let is_outsider =
-            |run: &&Lease| run.attempts <= Some(1) && self.waiting.iter().all(|it| it.job.id != run.id);
+        let front_moved = new_runs.iter().any(|run| self.is_from_front(run));
+        let mut left = Departures { front_moved, ..Departures::default() };
+        // A later job that starts without having been among the first was behind them all.
+        let is_outsider = |run: &&Lease| {
+            run.attempts <= Some(1)
+                && !self.is_from_front(run)
+                && self.waiting.iter().all(|it| it.job.id != run.id)
+        };
         let mut overtaken_before = new_runs.iter().any(is_outsider).then_some(DateTime::<Utc>::MAX_UTC);
         for (place, mut known) in std::mem::take(&mut self.waiting).into_iter().enumerate() {
             let again = read.jobs.iter().find(|job| job.id == known.job.id);
@@ -102,6 +108,18 @@ impl LineWatch {
     pub(super) fn had_earlier_jobs(&self, other_jobs: i64) -> bool {
         let lowest = self.numbers().min();
         lowest.is_some_and(|id| id - 1 > other_jobs)
+    }
+
+    /// Whether the job of this run was as far in front as the first waiting one. Many jobs may have the same due time, and
+    /// workers take other ones of those first than pgwake follows.
+    pub(super) fn is_from_front(&self, run: &Lease) -> bool {
+        let first = self.waiting.first().map(|first| first.job.due);
+        run.attempts <= Some(FRESH_ATTEMPTS)
+            && run
+                .run
+                .due
+                .zip(first)
+                .is_some_and(|(due, first)| (due - first).as_seconds_f64().abs() <= SAME_AGE_S)
     }
 
     pub(super) fn is_first_overtaken(&self) -> bool {

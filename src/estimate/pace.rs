@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::line::{Departures, LineWatch};
 use super::observation::Followed;
 use super::progress::{Moment, Progress, ProgressWatch};
-use super::shrinking::Shrinking;
+use super::shrinking::{Front, Shrinking};
 use crate::config::Thresholds;
 use crate::diagnosis::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
 use crate::model::{Lease, Pace, Sample, Trouble};
@@ -99,8 +99,13 @@ impl PaceWatch {
             self.line.mark_overtaken(sample, &pace, tallies.last_id, read.shares_ids);
             sample.activity.line = self.line.describe(sample.taken_at);
         }
-        pace.shrinks_by =
-            self.shrinking.update(sample, left.worked || left.vanished, self.line.is_first_overtaken());
+        let leases = sample.leases.current().into_iter().flatten();
+        let front = Front {
+            has_any_left: left.worked || left.vanished || left.front_moved,
+            is_overtaken: self.line.is_first_overtaken(),
+            runs: leases.filter(|run| self.line.is_from_front(run)).collect(),
+        };
+        pace.shrinks_by = self.shrinking.update(sample, &front);
         sample.activity.pace = Some(pace);
     }
 

@@ -5,13 +5,22 @@ use std::collections::VecDeque;
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::constants::{JUST_NOW_S, STOPPED_AFTER_S};
-use crate::model::Sample;
+use crate::model::{Lease, Sample};
 
 const MINUTE_S: f64 = 60.0;
 
 struct Count {
     at: DateTime<Utc>,
     ready: u64,
+}
+
+/// What happens to the jobs that are first in line.
+pub(super) struct Front<'a> {
+    /// Since the last sample.
+    pub has_any_left: bool,
+    pub is_overtaken: bool,
+    /// The runs of jobs that became due together with them.
+    pub runs: Vec<&'a Lease>,
 }
 
 #[derive(Default)]
@@ -23,14 +32,9 @@ pub(super) struct Shrinking {
 
 impl Shrinking {
     /// Jobs per second by which the ready jobs get fewer. `None` unless the first of them take part.
-    pub(super) fn update(
-        &mut self,
-        sample: &Sample,
-        has_any_left: bool,
-        is_first_overtaken: bool,
-    ) -> Option<f64> {
+    pub(super) fn update(&mut self, sample: &Sample, front: &Front<'_>) -> Option<f64> {
         let now = sample.taken_at;
-        if has_any_left {
+        if front.has_any_left {
             self.last_departure = Some(now);
         }
         let Some(&ready) = sample.counts.ready.exact_value().filter(|jobs| **jobs > 0) else {
@@ -51,15 +55,24 @@ impl Shrinking {
                 rate = rate.max(then.ready.saturating_sub(ready) as f64 / ago_s);
             }
         }
-        if span_s < MINUTE_S && !is_first_overtaken {
-            rate = rate.max(by_record(sample).unwrap_or(0.0));
+        if span_s < MINUTE_S {
+            rate = rate.max(by_record(sample, front).unwrap_or(0.0));
         }
         (rate > 0.0).then_some(rate)
     }
 }
 
-fn by_record(sample: &Sample) -> Option<f64> {
+fn by_record(sample: &Sample, front: &Front<'_>) -> Option<f64> {
     let attempts = sample.activity.attempts.current()?;
+    let mut succeeded = attempts.all.last_minute.succeeded;
+    if front.is_overtaken {
+        // Later jobs flow past, so only the types count whose first jobs run, too.
+        let is_young =
+            |run: &&&Lease| run.since.is_some_and(|at| (sample.taken_at - at).as_seconds_f64() <= MINUTE_S);
+        let is_served = |name: &str| front.runs.iter().filter(is_young).any(|run| run.job_type == name);
+        let served = attempts.types.iter().filter(|of| is_served(&of.job_type));
+        succeeded = served.map(|of| of.outcomes.last_minute.succeeded).sum();
+    }
     let span_s = attempts.reach_s.unwrap_or(MINUTE_S).clamp(1.0, MINUTE_S);
-    Some(attempts.all.last_minute.succeeded as f64 / span_s - sample.activity.became_due.current()?)
+    Some(succeeded as f64 / span_s - sample.activity.became_due.current()?)
 }

@@ -109,6 +109,9 @@ pub struct RunClues {
     /// The last sign of life in the job's own row. It may be that of an earlier run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heartbeat_at: Option<DateTime<Utc>>,
+    /// When the job became due, unless its claim has moved that time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub due: Option<DateTime<Utc>>,
     /// Without a start time: the latest of the row's other times.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_before: Option<DateTime<Utc>>,

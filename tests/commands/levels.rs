@@ -89,6 +89,21 @@ async fn ten_overtaken_jobs_are_leftovers_and_eleven_are_very_late() {
     expect(&own, "nothing-starts", &["very-late"]);
 }
 
+/// Workers take the jobs of a batch in any order, and newer jobs first.
+#[tokio::test]
+async fn a_batch_with_one_due_time_is_very_late_only_if_none_of_it_gets_done() {
+    let own = table(&[waiting(900, "letter", "12 min"), done("1 s", "1 s")]).await;
+    assert_eq!(check(&own, &[]), 2);
+    add(
+        &own,
+        "update jobs set status = case when id = 601 then 'running' else 'done' end, attempts = 1, locked_by = 'w1', locked_at = now(),
+                         finished_at = case when id > 601 then now() end
+         where kind = 'letter' and id > 600",
+    )
+    .await;
+    assert_eq!(check(&own, &[]), 1);
+}
+
 #[tokio::test]
 async fn any_number_of_very_old_jobs_and_leases_hides_no_outage() {
     let own = table(&[waiting(40, "export", "90 days"), running("80 days"), done("7 min", "1 s")]).await;

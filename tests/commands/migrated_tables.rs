@@ -233,7 +233,8 @@ async fn no_index_is_advised_on_a_view() {
          create view mails as select * from mail_queue; analyze mail_queue"
     ))
     .await;
-    let profile = own.profile(&PROFILE.replace("mail_queue", "mails").replace("[columns]", "[columns]\nid = 'id'"));
+    let profile =
+        own.profile(&PROFILE.replace("mail_queue", "mails").replace("[columns]", "[columns]\nid = 'id'"));
     let status = own.ok(&["status", "--profile", &profile]);
     let doctor = own.run(&["doctor", "--profile", &profile]).out;
     assert!(

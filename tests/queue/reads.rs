@@ -179,6 +179,7 @@ async fn leases_are_listed_by_expiry_up_to_the_limit_with_all_fields() {
             max_attempts: Some(5),
             expiries: None,
             since: leases[1].since,
+            run: leases[1].run,
             ..Lease::default()
         }
     );

@@ -6,13 +6,13 @@ use tokio_postgres::types::Type;
 use super::activity::whole;
 use super::read::lease;
 use crate::model::{Holder, Lease};
-use crate::postgres::{Error, Fields, Param, Session};
+use crate::postgres::{Error, Fields, Param, Session, column};
 use crate::queue::Queue;
 
 /// `{leases}` has the parameters $1 and $2. $3 is the number of first leases. Rows without a place are
 /// workers.
 const SUMMARY: &str = "\
-with l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat) as materialized ({leases}),
+with l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due) as materialized ({leases}),
 n as materialized (select l.*, row_number() over () as place from l)
 select * from n where place <= $3 or place in (
   (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
@@ -21,7 +21,7 @@ select * from n where place <= $3 or place in (
   union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
 union all
 select null, null, holder, null, min(until), count(*), count(*) filter (where until <= now()), null, min(started),
-       null, null, null, null, null, null
+       null, null, null, null, null, null, null
 from n group by holder
 order by place";
 
@@ -46,7 +46,7 @@ impl Queue {
             [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8), (&first, Type::INT8)];
         let mut summary = LeaseSummary::default();
         for row in self.query(session, &sql, &params).await? {
-            match row.field::<Option<i64>>(14)? {
+            match column::<Option<i64>>(&row, "place")? {
                 Some(_) => summary.leases.push(lease(&row, self.counting())?),
                 None => summary.holders.push(holder(&row)?),
             }

@@ -177,6 +177,7 @@ pub(in crate::queue) fn lease(row: &Row, counting: Counting) -> Result<Lease, Er
                 .filter(|seconds| seconds.is_finite() && *seconds > 0.0),
             has_lost_lock: row.field::<Option<bool>>(12)? == Some(true),
             heartbeat_at: row.field(13)?,
+            due: column(row, "due")?,
             ..RunClues::default()
         },
     })

@@ -198,14 +198,15 @@ impl LibraryBuilder<'_> {
 
     /// $1 limit, $2 mark.
     fn leases(&self, missing: &MissingFigures) -> String {
-        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat)";
+        const NAMES: &str = "l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)";
         let is_placed = self.placed.contains(&JobState::Running);
         if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
             return String::new();
         }
         let lease = format!(
             "{id}, {token}, {holder}, {kind}, {until}, {attempts}, {max}, {queue}, {started}, {expiries} as expiries, \
-             {hint}, ({timeout})::float8, ({unlocked})::bool, {beat}",
+             {hint}, ({timeout})::float8, ({unlocked})::bool, {beat}, {due} as due",
+            due = self.due_of_run(),
             beat = self.finite(self.l.job.heartbeat_at.as_ref()),
             hint = self.start_hint(),
             timeout = self.l.job.timeout.as_deref().unwrap_or("null"),
@@ -244,6 +245,14 @@ impl LibraryBuilder<'_> {
 
     fn run_start(&self) -> Option<&String> {
         self.l.job.started_at.as_ref().or(self.l.job.running_since.as_ref())
+    }
+
+    fn due_of_run(&self) -> String {
+        if self.l.unknown_times.due.is_some() {
+            NO_TIME.to_owned()
+        } else {
+            self.finite(Some(&self.l.job.run_at))
+        }
     }
 
     /// For a running job without a start time, the latest of its other times.
