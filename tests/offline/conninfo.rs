@@ -177,7 +177,7 @@ fn an_unescaped_password_is_refused_and_never_echoed() {
         "postgres://u:x@se?cretpart=b@h/db",
         "POSTGRES://u:secretpart@h/db?sslmode=require",
         "jdbc-postgresql://u:secretpart@h/db",
-        " postgres://u:secretpart@h/db",
+        "url postgres://u:secretpart@h/db",
         "host=h password=my secretpart",
         "host=h password=my secretpart=x",
     ] {

@@ -313,7 +313,8 @@ fn connect_error(conninfo: &Conninfo, mut failures: Vec<(String, Failure)>) -> E
     };
     let loss = ErrorDetails { sqlstate, message: conninfo.hide_logins(message) };
     let hint = match &conninfo.password_file_problem {
-        Some(problem) if needs_password => format!("; {problem}"),
+        // A problem that was there at the start has had its own line.
+        Some(problem) if needs_password && !conninfo.warnings.contains(problem) => format!("; {problem}"),
         _ => connect_hint(&loss, conninfo),
     };
     Error::Connect { address: conninfo.address(), hint, loss, needs_password }
