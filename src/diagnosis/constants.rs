@@ -113,6 +113,8 @@ pub(crate) const FAILURES_ARE_OLD_S: f64 = 86_400.0;
 pub(crate) const FEW_FAILED: u64 = 5;
 /// The same where it isn't known whether successes lie between them.
 pub(crate) const MANY_FAILED: u64 = 10;
+/// Such a share of the jobs may fail on any day. It's low, because it's compared with a rough guess of the arrivals.
+pub(crate) const EVERYDAY_SHARE: f64 = 0.1;
 /// Ten failures hardly ever come this many times as quickly as usual by chance.
 pub(crate) const FAR_QUICKER: f64 = 10.0;
 /// Without a past to compare with, ten failures count if they fall within this time.

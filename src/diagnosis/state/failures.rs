@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use super::facts::Facts;
 use super::series::TREND_SPAN;
 use crate::diagnosis::constants::{
-    BROKEN_IS_OVER_S, BROKEN_SHARE, FAILING_SHARE, FAILS_FOR_S, FEW_FAILED, LAST_JOBS, MANY_FAILED,
-    SHARE_MARGIN, STOPPED_AFTER_S,
+    BROKEN_IS_OVER_S, BROKEN_SHARE, EVERYDAY_SHARE, FAILING_SHARE, FAILS_FOR_S, FEW_FAILED, LAST_JOBS,
+    MANY_FAILED, SHARE_MARGIN, STOPPED_AFTER_S,
 };
 use crate::model::{Attempts, FailedJobs, FailingSpell, JobShare, Outcomes, Surge, Tally, Trouble};
 use crate::text::{age, count, rate};
@@ -234,12 +234,21 @@ impl<'a> Facts<'a> {
         let does_none_succeed = self.seen_successes().is_some_and(|seen| seen.ends.succeeded == 0);
         Some(Failures {
             job_type,
-            weight: Weight::Failing,
+            weight: if self.may_be_everyday(surge) { Weight::Suspicious } else { Weight::Failing },
             evidence,
             since_s,
             or_earlier: !surge.is_unusual,
             does_none_succeed,
         })
+    }
+
+    /// During a deploy no job is seen to succeed. But the waiting jobs may show that far more arrive than fail.
+    fn may_be_everyday(&self, surge: Surge) -> bool {
+        let waiting = self.awaited_ready().unwrap_or(0);
+        let arrive = waiting as f64 / self.oldest().max(FAILS_FOR_S);
+        let fail = surge.jobs as f64 / surge.since_s.max(FAILS_FOR_S);
+        let is_seen = self.sample.activity.seen_ends.is_some_and(|seen| seen.last_minute.failed > 0);
+        !surge.is_unusual && !is_seen && waiting >= FEW_FAILED && fail < arrive * EVERYDAY_SHARE
     }
 
     /// Whether many jobs have failed, and only a longer look can show how many succeed.
