@@ -68,6 +68,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         out[figure.key] = match figure.kind {
             Kind::Jobs(read) => reading(read(s)),
             Kind::Count(read) => reading(&read(s)),
+            Kind::Reconnects => reading(&s.vitals.reconnects),
             Kind::Seconds { read, .. } | Kind::Success(read) => reading(read(s)),
             Kind::Share(read) | Kind::Rate(read, _) => reading(read(s)),
         };

@@ -19,6 +19,8 @@ pub(super) enum Kind {
     /// The text rounds an estimate.
     Jobs(Field<u64>),
     Count(fn(&Sample) -> Reading<i64>),
+    /// The text has the total of the dashboard's tile.
+    Reconnects,
     /// The text says `none` if there's nothing to measure.
     Seconds {
         read: Field<Option<f64>>,
@@ -68,11 +70,7 @@ pub(super) const STATUS_FIGURES: &[StatusFigure] = &[
         label: "recovery time",
         kind: Kind::Seconds { read: |s| &s.vitals.recovery_p95, none: "none lately" },
     },
-    StatusFigure {
-        key: "reconnects",
-        label: "reconnects",
-        kind: Kind::Count(|s| s.vitals.reconnects.clone()),
-    },
+    StatusFigure { key: "reconnects", label: "reconnects", kind: Kind::Reconnects },
     StatusFigure {
         key: "arrived_per_second",
         label: "arrived",

@@ -100,11 +100,26 @@ fn value_text(kind: Kind, s: &Sample, tracker: &Tracker) -> String {
     match kind {
         Kind::Jobs(read) => jobs_text(read(s)),
         Kind::Count(read) => figure(&read(s), |n| count(u64::try_from(*n).unwrap_or(0))),
+        Kind::Reconnects => reconnects_text(s, tracker),
         Kind::Seconds { read, none } => figure(read(s), |v| v.map_or_else(|| none.to_owned(), age)),
         Kind::Share(read) => figure(read(s), |share| percent(*share)),
         Kind::Success(read) => figure(read(s), |v| v.map_or_else(|| "no attempts".to_owned(), percent)),
         Kind::Rate(read, curve) => figure(read(s), |last| rate(tracker.rate(s, curve).unwrap_or(*last))),
     }
+}
+
+fn reconnects_text(s: &Sample, tracker: &Tracker) -> String {
+    let total = tracker.queue(&s.queue).map_or(0, |queue| queue.reconnects.total());
+    let reported = figure(&s.vitals.reconnects, |n| count(u64::try_from(*n).unwrap_or(0)));
+    if total == 0 {
+        return reported;
+    }
+    let of_workers = if s.vitals.reconnects.exact_value().is_some() {
+        format!("; workers report {reported}")
+    } else {
+        String::new()
+    };
+    format!("{} since pgwake started{of_workers}", count(total))
 }
 
 /// Lists what stands in for claim success if workers don't report, and the newest reconnects.

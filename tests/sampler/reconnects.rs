@@ -2,6 +2,7 @@
 
 use std::process::{Child, Command, Stdio};
 
+use chrono::{DateTime, Utc};
 use serde_json::Value;
 use tokio_postgres::Client;
 
@@ -168,10 +169,62 @@ async fn a_replaced_claiming_session_counts_but_one_for_each_poll_does_not() {
     watch.pass().await;
     terminate(&admin, kept).await;
     let _successor = listener(db.conninfo(), claim).await;
-    watch.pass().await;
-    let json = watch.json();
+    let json = watch.until("a reconnect", |json| json["reconnects_since_start"]["total"] != 0).await;
     assert_eq!(json["reconnects_since_start"]["total"], 1, "{json}");
     assert!(json["reconnects"]["value"].is_null(), "this key counts only listeners: {json}");
+}
+
+/// Sessions of one pool that pgwake has seen claim for a while.
+async fn pool(db: &Db, watch: &mut Watch, claim: &str, size: usize) -> Vec<Client> {
+    let mut sessions = Vec::new();
+    for _ in 0..size {
+        sessions.push(listener(db.conninfo(), claim).await);
+    }
+    watch.pass().await;
+    run(&sessions[0], "select pg_sleep(2)").await;
+    for session in &sessions {
+        run(session, claim).await;
+    }
+    watch.pass().await;
+    sessions
+}
+
+#[tokio::test]
+async fn a_spare_session_that_its_pool_closes_is_no_reconnect_and_one_cut_is_one() {
+    let db = database_of("river").await;
+    let admin = db.connect().await;
+    let (claim, listen) =
+        ("select id from river_job where false for update skip locked", r#"LISTEN "public.river_insert""#);
+    let mut watch = Watch::start(db.conninfo()).await;
+    let _listens = listener(db.conninfo(), listen).await;
+    let sessions = "select count(*) from pg_stat_activity where datname = current_database() and application_name = 'mailer'";
+    drop(pool(&db, &mut watch, claim, 2).await);
+    until_one(&admin, sessions).await;
+    watch.pass().await;
+    let kept = pool(&db, &mut watch, claim, 3).await;
+    // The server's count of lost connections settles the doubt.
+    let closed_at = watch.sample.taken_at;
+    watch
+        .until("a later count", |json| {
+            json["lost_connections"]["at"].as_str().unwrap().parse::<DateTime<Utc>>().unwrap() > closed_at
+        })
+        .await;
+    assert_eq!(watch.json()["reconnects_since_start"]["total"], 0);
+
+    for session in &kept {
+        run(session, claim).await;
+    }
+    watch.pass().await;
+    run(&admin, &sessions.replace("count(*)", "pg_terminate_backend(pid, 60000)")).await;
+    let _listens = listener(db.conninfo(), listen).await;
+    let _pool = pool(&db, &mut watch, claim, 3).await;
+    let json = watch.until("a reconnect", |json| json["reconnects_since_start"]["total"] != 0).await;
+    assert_eq!(json["reconnects_since_start"]["total"], 1, "{json}");
+    assert!(
+        watch.text().contains("1 since pgwake started") && watch.screen('1').contains("│ 1 seen"),
+        "{}",
+        watch.text()
+    );
 }
 
 #[tokio::test]

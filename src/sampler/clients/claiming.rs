@@ -8,6 +8,8 @@ use crate::queue::Queue;
 const KEPT_FOR: TimeDelta = TimeDelta::seconds(2);
 /// Pools close a session that has been idle for ten seconds or more.
 const SPARE_AFTER: TimeDelta = TimeDelta::seconds(8);
+/// The shortest such time that's common: node-postgres has it.
+const CLOSED_AFTER: TimeDelta = TimeDelta::seconds(10);
 const JITTER: TimeDelta = TimeDelta::seconds(1);
 
 /// The text by which a queue's claims are recognized.
@@ -52,6 +54,12 @@ impl Claiming {
                 self.signs.push(sign.clone());
             }
         }
+    }
+
+    /// Whether a pool may have closed the session for being idle, if it's gone at this time.
+    pub(super) fn may_have_idled_out(&self, at: DateTime<Utc>) -> bool {
+        self.longest_pause < CLOSED_AFTER + JITTER
+            && self.last_statement.is_none_or(|last| at - last >= CLOSED_AFTER)
     }
 
     /// Whether a worker would miss the session if it ended at this time.

@@ -18,6 +18,8 @@ use crate::text::{channel_after, without_line_comments};
 const MAX_SESSIONS: usize = 2000;
 /// How long a session that has ended waits for its successor.
 const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
+/// Sessions of one client that end within this time were lost together.
+const SAME_CUT: TimeDelta = TimeDelta::seconds(3);
 /// A session may start while a pass reads the list.
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
 
@@ -69,6 +71,22 @@ impl Listener {
     }
 }
 
+/// A client has lost one session or several at once, and has no successor yet.
+#[derive(Debug)]
+struct Ended {
+    /// The one that listened, if any did.
+    session: Listener,
+    missed_at: DateTime<Utc>,
+    may_be_spare: bool,
+}
+
+/// The times between which a session ended.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Gap {
+    pub from: DateTime<Utc>,
+    pub to: DateTime<Utc>,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Replacement {
     /// Counted from 1.
@@ -77,13 +95,14 @@ pub(super) struct Replacement {
     pub channels: Vec<String>,
     pub signs: Vec<String>,
     pub event: Reconnected,
+    /// Set if a pool may have closed the session on purpose.
+    pub doubt: Option<Gap>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Listeners {
     live: HashMap<i32, Listener>,
-    /// Listeners without a successor, each with the time when it was first missed.
-    ended: Vec<(Listener, DateTime<Utc>)>,
+    ended: Vec<Ended>,
     replacements: VecDeque<Replacement>,
     read_at: Option<DateTime<Utc>>,
 }
@@ -130,20 +149,48 @@ impl Listeners {
             }
             self.live.extend(follow(backend, known, now).map(|listener| (backend.pid, listener)));
         }
-        self.ended.extend(before.into_values().filter(Listener::would_be_missed).map(|l| (l, now)));
+        let mut missed: Vec<Listener> = before.into_values().filter(Listener::would_be_missed).collect();
+        missed.sort_by_key(|session| (!session.ran_listen, session.started));
+        for session in missed {
+            self.add_ended(session, now);
+        }
         // Sessions that listen are the likelier successors.
         unknown.sort_by_key(|backend| !self.live.get(&backend.pid).is_some_and(Listener::listens));
         for backend in unknown {
             self.match_successor(backend, now);
         }
-        self.ended.retain(|(_, missed_at)| now - *missed_at < WAIT_FOR_SUCCESSOR);
+        self.ended.retain(|ended| now - ended.missed_at < WAIT_FOR_SUCCESSOR);
         self.ended.drain(..self.ended.len().saturating_sub(MAX_SESSIONS));
         self.replacements.drain(..self.replacements.len().saturating_sub(MAX_SESSIONS));
     }
 
+    /// A process has one listener. Its other sessions that end with it are the same cut.
+    fn add_ended(&mut self, session: Listener, now: DateTime<Utc>) {
+        let has_survivor = self
+            .live
+            .values()
+            .any(|other| other.client == session.client && other.started <= session.seen_at);
+        let may_be_spare =
+            !session.ran_listen && (has_survivor || session.claiming.may_have_idled_out(now));
+        let is_same_cut = |ended: &&mut Ended| {
+            ended.session.client == session.client
+                && now - ended.missed_at <= SAME_CUT
+                && !(ended.session.ran_listen && session.ran_listen)
+        };
+        let Some(cut) = self.ended.iter_mut().find(is_same_cut) else {
+            return self.ended.push(Ended { session, missed_at: now, may_be_spare });
+        };
+        cut.may_be_spare &= may_be_spare;
+        if session.ran_listen {
+            cut.session = session;
+        } else {
+            cut.session.claiming.signs.extend(session.claiming.signs);
+        }
+    }
+
     fn match_successor(&mut self, backend: &Backend, now: DateTime<Utc>) {
         let listens = self.live.get(&backend.pid);
-        let is_predecessor = |(old, _): &(Listener, DateTime<Utc>)| {
+        let is_predecessor = |Ended { session: old, .. }: &Ended| {
             let acts_alike = match listens {
                 _ if !old.listens() => backend.signs.iter().any(|sign| old.claiming.signs.contains(sign)),
                 Some(new) => {
@@ -154,7 +201,7 @@ impl Listeners {
             old.client == backend.client && old.seen_at < backend.started && acts_alike
         };
         let Some(at) = self.ended.iter().rposition(is_predecessor) else { return };
-        let (old, _) = self.ended.remove(at);
+        let Ended { session: old, missed_at, may_be_spare } = self.ended.remove(at);
         let Client { address, user, application, .. } = &backend.client;
         let name = if application.is_empty() { user } else { application };
         let event = Reconnected {
@@ -172,6 +219,7 @@ impl Listeners {
             channels: old.channels.clone(),
             signs: old.claiming.signs,
             event,
+            doubt: may_be_spare.then_some(Gap { from: old.seen_at, to: missed_at }),
         });
         let new =
             Listener { started: backend.started, client: old.client, seen_at: now, ..Listener::default() };

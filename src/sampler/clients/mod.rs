@@ -214,7 +214,7 @@ impl ClientWatch {
         if self.is_behind_pooler {
             reconnects.recent.retain(|event| !event.away_at_most);
         } else {
-            reconnects.add_seen(queue, &self.listeners, workers, now);
+            reconnects.add_seen(queue, &self.listeners, &self.losses, workers, now);
         }
         reconnects.forget_old(now);
         state.needs_pasts = reconnects.needs_pasts(workers);
@@ -272,6 +272,9 @@ impl ClientWatch {
             (1.., ..) => Reading::at_least(seen_count, now),
             (_, Some(why), _) => not_applicable(why),
             (_, None, Some(trouble)) => Reading::unknown(trouble.clone()),
+            (_, None, None) if !state.reconnects.recent.is_empty() => {
+                not_applicable("no listener was replaced")
+            }
             (_, None, None) => not_applicable("none seen since pgwake started"),
         };
         if alive.is_empty() {

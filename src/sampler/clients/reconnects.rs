@@ -6,6 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::claiming::Sign;
 use super::listeners::{Listeners, are_of};
+use super::losses::Losses;
 use crate::model::{Reconnected, WorkerRow};
 use crate::queue::{Queue, WorkerPast};
 
@@ -101,6 +102,7 @@ impl Reconnects {
         &mut self,
         queue: &Queue,
         listeners: &Listeners,
+        losses: &Losses,
         workers: &[WorkerRow],
         now: DateTime<Utc>,
     ) {
@@ -109,13 +111,16 @@ impl Reconnects {
             if may_be_reported && now - replacement.noticed_at < REPORTED_WITHIN {
                 return;
             }
+            let Some(was_cut) = replacement.doubt.map_or(Some(true), |gap| losses.has_cut_in(gap)) else {
+                return;
+            };
             self.last_replacement = replacement.number;
             let is_same = |other: &Reconnected| {
                 !other.seen
                     && other.away_at_most
                     && (other.at - replacement.event.at).abs() < REPORTED_WITHIN
             };
-            if self.recent.iter().any(is_same) {
+            if !was_cut || self.recent.iter().any(is_same) {
                 continue;
             }
             if are_of(&replacement.channels, queue) {

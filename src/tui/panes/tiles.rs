@@ -162,6 +162,10 @@ fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
             0 => "no open session is known to listen or to keep claiming".to_owned(),
             _ => format!("{} seen to listen or to claim", counted(*sessions, "session")),
         });
+        page.fields([(
+            "not counted",
+            "a session that its pool may have closed, and any that pgwake didn't see".to_owned(),
+        )]);
     }
     page.heading("Lost connections of the whole database");
     page.fields(all.lost.map(|lost| ("lately", format!("{} since pgwake started", count(lost)))));
