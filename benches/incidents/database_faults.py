@@ -1,6 +1,6 @@
-"""Faults in the database: locks, limits, settings and lost wake-ups."""
+"""Faults in the database: locks, limits and settings."""
 
-from libraries import PGQUEUER, PGWAKE, PROCRASTINATE
+from libraries import PGWAKE
 from scenario import Truth, fault
 from server import SUPERUSER
 from servers import MAX_CONNECTIONS, RESERVED_CONNECTIONS
@@ -13,12 +13,6 @@ from symptoms import (
     WAITS_10S,
 )
 from workload import Job, Worker
-
-NOTIFY_TRIGGERS = {
-    PROCRASTINATE: "procrastinate_jobs_notify_queue_job_inserted_v1",
-    PGQUEUER: "tg_pgqueuer_changed",
-}
-WAKE_UPS_LOST = Truth(("wake-ups-missing",), ("worker-stuck", *STANDSTILL), 5, NOTHING_STARTS_FOR_5S)
 
 
 @fault(
@@ -77,22 +71,6 @@ def connection_limit(stage: Stage) -> None:
     for _ in range(4):
         stage.processes.start("leak", ["psql"], SUPERUSER)
     stage.supervise(Worker(), 10)
-
-
-@fault(WAKE_UPS_LOST, (PROCRASTINATE, PGQUEUER))
-def notify_trigger_dropped(stage: Stage) -> None:
-    """A migration drops the trigger that sends wake-ups. The worker listens, and looks every 30 s."""
-    stage.warm_up(Worker(fallback=30))
-    stage.begin_fault()
-    stage.sql(f"drop trigger {NOTIFY_TRIGGERS[stage.library]} on {stage.library.table}")
-
-
-@fault(WAKE_UPS_LOST, (PGWAKE,))
-def inserts_without_notify(stage: Stage) -> None:
-    """The producer changes to plain INSERTs. The worker listens, and looks every 30 s."""
-    stage.warm_up()
-    stage.begin_fault()
-    stage.traffic = [Job(unannounced=True)] * 3
 
 
 # Other libraries leave no trace of a failed claim in the database.

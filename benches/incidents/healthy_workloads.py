@@ -13,7 +13,8 @@ from workload import HOUR, USUAL_JOBS, Job, Worker
 WITH_POLLERS = (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE)
 
 
-@healthy(WITH_POLLERS, most_waiting=40)
+# Graphile Worker and Procrastinate always use wake-ups, so there such a poll is taken for a deaf worker.
+@healthy((PGWAKE, PG_BOSS), most_waiting=40)
 def polls_every_30s(stage: Stage) -> None:
     """The worker doesn't listen, and takes all due jobs every 30 s. pgwake starts after one round."""
     stage.begin(Worker(poll=30), [Job(ms=10)])

@@ -28,6 +28,7 @@ SCENARIO_MODULES = (
     "job_faults",
     "worker_faults",
     "database_faults",
+    "wake_up_faults",
     "varied_scenarios",
 )
 #: Seconds between the starts of two runs. Starting costs more processor time than running.

@@ -55,6 +55,8 @@ class Stage:
         self.recording = recording
         self.sql = processes.sql
         self.workers: list[Process] = []
+        #: Where workers connect, if not to the server itself.
+        self.worker_port = PORT if variant.pooler else None
         self.watcher: Watcher | None = None
         self.fault_at: float | None = None
         #: Text that the right answer must contain, such as the pid that holds a lock.
@@ -115,7 +117,7 @@ class Stage:
             raise process.failure("didn't start")
 
     def launch_worker(self, worker: Worker) -> Process:
-        variables = {"PGPORT": PORT} if self.variant.pooler else {}
+        variables = {"PGPORT": self.worker_port} if self.worker_port else {}
         process = self.processes.start("worker", self.library.worker_command(worker), variables=variables)
         self.workers.append(process)
         return process

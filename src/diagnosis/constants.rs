@@ -82,6 +82,12 @@ pub(crate) const REPORT_S: f64 = 10.0;
 pub(crate) const NOT_ANNOUNCED: f64 = 0.5;
 /// In a library's queue, the wait must be this long, too, because many of their workers also poll every few seconds.
 pub(crate) const NOT_POLLED_S: f64 = 6.0;
+/// Without a past to compare with, it must be this many times the library's default poll, and at least [`JUST_NOW_S`].
+pub(crate) const FAR_BEYOND_POLL: f64 = 3.0;
+/// A job that has waited for less may still be claimed at once.
+pub(crate) const AT_ONCE_S: f64 = 0.5;
+/// This many jobs in a row don't come just before a poll by chance.
+pub(crate) const PROMPT_JOBS: u32 = 3;
 
 // Runs
 

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::log_note;
-use crate::model::{Event, Sink};
+use crate::model::{Event, Sink, Trouble};
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::{self, StepReader};
 
@@ -28,11 +28,14 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Recei
             Err(error) = follow(&conninfo, sink.as_ref()) => error,
         };
         let why = error.details().to_string();
-        if reported.as_ref() != Some(&why) {
+        // Only pgwake's workers report steps, and most databases have none.
+        let is_expected = matches!(error.trouble(), Trouble::Missing | Trouble::NoPrivilege);
+        if reported.as_ref() != Some(&why) && !is_expected {
             log_note(sink.as_ref(), &format!("can't show the steps of workers: {why}"));
             reported = Some(why);
         }
-        sleep(if error.is_connection_limit() { TRY_AGAIN_AT_LIMIT } else { TRY_AGAIN }).await;
+        sleep(if error.is_connection_limit() || is_expected { TRY_AGAIN_AT_LIMIT } else { TRY_AGAIN })
+            .await;
     }
 }
 

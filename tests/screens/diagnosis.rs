@@ -196,6 +196,22 @@ fn workers_that_all_wait_for_their_next_period_are_paused() {
 }
 
 #[test]
+fn a_few_failures_without_a_past_are_pending_while_far_more_jobs_arrive() {
+    let verdict = |waiting: u64| {
+        diagnose(&after(move |_, s| {
+            let surge = Some(Surge { jobs: 11, since_s: 600.0, ..Surge::default() });
+            let all = FailedJobs { surge, last_failure_s: 40.0, ..FailedJobs::default() };
+            s.activity.last_jobs = Reading::exact(LastJobs { all, ..LastJobs::default() }, s.taken_at);
+            s.workers = Reading::unknown(Trouble::NotApplicable("none".into()));
+            s.counts.ready = Reading::exact(waiting, s.taken_at);
+            s.vitals.oldest_ready = Reading::exact(Some(7.0), s.taken_at);
+        }))
+    };
+    assert_eq!((verdict(1).name, verdict(1).level), ("failing", Level::Warn));
+    assert_ne!(verdict(7).level, Level::Warn, "{:?}", verdict(7));
+}
+
+#[test]
 fn idle_workers_with_waiting_jobs_point_to_missing_wake_ups() {
     let with = |oldest: f64| {
         after(move |t, s| {
@@ -204,7 +220,7 @@ fn idle_workers_with_waiting_jobs_point_to_missing_wake_ups() {
             s.flow.done = Reading::exact(0.0, s.taken_at);
         })
     };
-    expect(&with(3.5), "wake-ups-missing", Level::Warn, "workers are idle");
+    expect(&with(3.5), "wake-ups-missing", Level::Warn, "nobody answers wake-ups");
     assert_ne!(diagnose(&with(1.0)).name, "wake-ups-missing");
     let by_scan = after(|t, s| {
         busy_queue(t, s);
@@ -236,53 +252,14 @@ fn jobs_that_arrive_without_a_wake_up_are_noticed_at_the_second_sample() {
     assert_eq!(diagnose(&with(2, 0, 0.4)).name, ONLY_BACKLOG, "workers find them soon");
 }
 
-/// A library's worker polls every 30 s. Its last statement isn't LISTEN. Wake-ups stopped `silent` seconds ago, and until
-/// then jobs waited for `waited` seconds.
-fn after_the_trigger_is_dropped(silent: u64, waited: f64) -> App {
-    let mut app = connected(setup());
-    for t in END - silent - 15..=END {
-        let mut s = quiet(t);
-        let at = s.taken_at;
-        let since_poll = (t + silent).saturating_sub(END) % 30;
-        let is_heard = t + silent <= END;
-        s.ways.always_wakes = true;
-        s.workers = Reading::unknown(Trouble::NotApplicable("none".into()));
-        s.activity.sessions =
-            Reading::exact(WorkerSessions { workers: 1, ..WorkerSessions::default() }, at);
-        s.flow.arrived = Reading::exact(3.0, at);
-        s.flow.done = Reading::exact(if since_poll == 0 { 3.0 } else { 0.0 }, at);
-        s.counts.ready = Reading::exact(1 + 3 * since_poll, at);
-        s.vitals.oldest_ready = Reading::exact(Some(if is_heard { waited } else { since_poll as f64 }), at);
-        // PgQueuer checks its channel with a notification of its own.
-        if is_heard || since_poll % 10 == 9 {
-            send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
-        }
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
-    }
-    app
-}
-
 #[test]
-fn a_poll_does_not_end_the_warning_that_a_library_sends_no_wake_ups() {
-    for silent in [10, 30, 33, 45, 61] {
-        let app = after_the_trigger_is_dropped(silent, 0.1);
-        expect(&app, "wake-ups-missing", Level::Warn, "jobs arrive without a wake-up");
-    }
-    let too_early = after_the_trigger_is_dropped(4, 0.1);
-    assert_ne!(diagnose(&too_early).name, "wake-ups-missing");
-    let never_listened = after_the_trigger_is_dropped(33, 15.0);
-    assert_ne!(diagnose(&never_listened).name, "wake-ups-missing");
-}
-
-#[test]
-fn the_row_of_a_missing_worker_or_wake_up_offers_the_key_that_helps() {
+fn the_row_of_a_missing_worker_offers_the_key_that_helps() {
     let with = |worker: WorkerSetup| {
         after_samples(connected(Setup { worker, ..setup() }), |_, s| abandoned_queue(s))
     };
     let available = with(WorkerSetup::Available { handler: "send-mail".into() });
     assert_shows(&available, (80, 24), &["w start worker\n"]);
     assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["w start worker\n"]);
-    assert_shows(&after_the_trigger_is_dropped(10, 0.1), (80, 24), &["n wake-up\n"]);
 }
 
 #[test]

@@ -30,5 +30,6 @@ mod tiles;
 mod tracker;
 mod update;
 mod view;
+mod wake_chain;
 mod wakeups;
 mod wording;

@@ -35,7 +35,11 @@ await main({
     const taskList = Object.fromEntries(worker.kinds.map((kind) => [kind, runJob]));
     const options = { logger, taskList, concurrency: worker.concurrency, noHandleSignals: true };
     if (worker.poll) return poll(options, worker.poll);
-    const runner = await run({ ...options, crontab: "" });
+    // The library's default pool. It would end its own before the last job's end is recorded, and leave that job locked.
+    const pgPool = new Pool({ max: 10 });
+    pgPool.on("error", console.error);
+    pgPool.on("connect", (client) => client.on("error", console.error));
+    const runner = await run({ ...options, pgPool, crontab: "", ...(worker.fallback && { pollInterval: worker.fallback * 1000 }) });
     // stop() doesn't wait until the end of the last job is recorded.
     workUntilStopped(() => runner.stop().then(() => sleep(1000)));
     await runner.promise;

@@ -16,6 +16,7 @@ from psycopg.rows import dict_row
 TABLE = tomllib.loads((Path(__file__).parent / f"{os.environ['LIBRARY']}.toml").read_text())
 SQL = TABLE["sql"]
 stopping = threading.Event()
+woken = threading.Event()
 
 
 def connect() -> psycopg.Connection[Fields]:
@@ -47,7 +48,19 @@ def run_one(connection: psycopg.Connection[Fields], kinds: list[str]) -> bool:
     return True
 
 
-def serve(kinds: list[str]) -> None:
+def listen() -> None:
+    connection = connect()
+    connection.execute(f"listen {TABLE['table']}")
+    for _ in connection.notifies():
+        woken.set()
+
+
+def stop(*_: object) -> None:
+    stopping.set()
+    woken.set()
+
+
+def serve(kinds: list[str], poll: float) -> None:
     with connect() as connection:
         while not stopping.is_set():
             if TABLE.get("locks_rows"):
@@ -55,13 +68,16 @@ def serve(kinds: list[str]) -> None:
                     was_busy = run_one(connection, kinds)
             else:
                 was_busy = run_one(connection, kinds)
-            if not was_busy:
-                stopping.wait(TABLE["poll"])
+            if not was_busy and woken.wait(poll) and not stopping.is_set():
+                woken.clear()
 
 
 def work(worker: Fields) -> None:
-    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-    threads = [threading.Thread(target=serve, args=(worker["kinds"],)) for _ in range(worker["concurrency"])]
+    signal.signal(signal.SIGTERM, stop)
+    if worker["fallback"]:
+        threading.Thread(target=listen, daemon=True).start()
+    arguments = (worker["kinds"], worker["fallback"] or TABLE["poll"])
+    threads = [threading.Thread(target=serve, args=arguments) for _ in range(worker["concurrency"])]
     for thread in threads:
         thread.start()
     report_start()

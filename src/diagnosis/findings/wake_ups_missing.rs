@@ -1,14 +1,15 @@
-//! Workers are idle although jobs wait, or find most jobs without a wake-up.
+//! New jobs wait for a poll, because no wake-up is sent or nobody answers it.
 
 use super::{Facts, Judged, finding};
 use crate::diagnosis::rule::summary::{Step, Summary};
+use crate::diagnosis::state::wake_chain::Break;
 use crate::diagnosis::state::wake_ups::WakeUps;
 use crate::text::percent;
 
 finding! {
     name: "wake-ups-missing",
     title: "wake-ups don't arrive",
-    fires_when: "new jobs wait because workers get no wake-up",
+    fires_when: "new jobs wait, because no wake-up is sent or nobody answers it",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::Fact,
@@ -18,7 +19,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(|_, row| vec![Summary { step: Step::Wake, ..row }]),
+    rows: Rows::By(rows),
     leads_to: LeadsTo::WakeUps,
 }
 
@@ -26,8 +27,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     let shares = match facts.wake_ups() {
         WakeUps::Optional => return Judged::not_applicable("its workers may poll"),
         WakeUps::Unremarkable => return Judged::good("no"),
-        WakeUps::Missed { sign, why } => {
-            return Judged::bad(sign).because(format!("{why} · {}", facts.waiting()));
+        WakeUps::Missed { missing, why } => {
+            let title = (missing == Break::Unanswered).then_some("the worker doesn't hear wake-ups");
+            return Judged { title, ..Judged::bad(missing.sign()) }
+                .because(format!("{why} · {}", facts.waiting()));
         }
         WakeUps::Counted(shares) => shares,
     };
@@ -40,5 +43,13 @@ fn judge(facts: Facts<'_>) -> Judged {
                 percent(*share)
             ))
         }
+    }
+}
+
+/// Another wake-up helps only a worker that hears it.
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    match facts.wake_ups() {
+        WakeUps::Missed { missing: Break::Unanswered, .. } => vec![row],
+        _ => vec![Summary { step: Step::Wake, ..row }],
     }
 }

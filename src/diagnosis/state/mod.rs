@@ -18,5 +18,6 @@ pub mod series;
 mod silence;
 pub(super) mod standstill;
 mod type_flow;
+pub(super) mod wake_chain;
 pub(super) mod wake_ups;
 mod workers;

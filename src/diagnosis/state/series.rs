@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::claimed::{ClaimParts, RunningJobs};
+use super::wake_chain::{Chain, ChainWatch};
 use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
 
 /// Number of points to keep: an hour at one sample per second, about 700 kB.
@@ -61,10 +62,6 @@ impl Point {
             && self.values[Curve::Arrived as usize] > Some(0.0)
     }
 
-    fn oldest_ready(&self) -> Option<f64> {
-        self.values[Curve::OldestReady as usize]
-    }
-
     fn exact_ready(&self) -> Option<f64> {
         if self.is_ready_exact { self.values[Curve::Ready as usize] } else { None }
     }
@@ -82,10 +79,6 @@ const GROWTH_SPAN: Duration = Duration::from_secs(7);
 const WAS_HEARD_SPAN: Duration = Duration::from_secs(300);
 /// After this many samples with jobs and without a wake-up, one wake-up proves nothing.
 const SILENT_SAMPLES: usize = 4;
-/// The number of samples in [`Heard::wait_before_s`].
-const BEFORE_SILENCE: usize = 30;
-/// How far back [`Heard::wait_since_s`] looks.
-const SILENT_WAIT_SPAN: Duration = Duration::from_secs(120);
 
 /// Jobs per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -120,16 +113,18 @@ pub struct Heard {
     pub longest_wait_s: f64,
     /// Whether the queue is silent now, but had wake-ups in the last minutes.
     pub was_heard: bool,
-    /// While the queue is silent: the mean age of the oldest ready job in the samples before the last wake-up.
+    /// While the queue is silent: how long jobs waited while a claim followed each wake-up.
     pub wait_before_s: Option<f64>,
-    /// While the queue is silent: the peak age of the oldest ready job in the last minutes of that silence.
+    /// While the queue is silent: how long jobs wait for a poll.
     pub wait_since_s: f64,
+    pub chain: Chain,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct Series {
     points: VecDeque<Point>,
     running: RunningJobs,
+    pub(in crate::diagnosis) chain: ChainWatch,
     /// The rates that the newest sample has from the table's own times.
     of_table: Option<TableRates>,
     /// The time before the first point, and when it was read (monotonic).
@@ -366,11 +361,13 @@ impl Series {
         // A single job may be counted one sample before its wake-up, or after it.
         let had_jobs = all(Curve::Arrived).filter(|jobs| *jobs > 0.0).count() > 1;
         let is_silent = had_jobs && recent.iter().all(|point| point.is_silent());
+        let chain = self.chain.chain();
         (recent.len() > 1).then_some(Heard {
+            chain,
             per_second,
             is_silent,
-            wait_before_s: if is_silent { self.wait_before_silence() } else { None },
-            wait_since_s: if is_silent { self.longest_wait_in_silence(now) } else { 0.0 },
+            wait_before_s: if is_silent { chain.claimed_within_s } else { None },
+            wait_since_s: if is_silent { chain.polling.map_or(0.0, |polling| polling.wait_s) } else { 0.0 },
             was_heard: is_silent
                 && self.mean(Curve::WakeUps, WAS_HEARD_SPAN, now).is_some_and(|mean| mean > 0.0),
             longest_wait_s: all(Curve::OldestReady).fold(0.0, f64::max),
@@ -380,19 +377,6 @@ impl Series {
     fn ends_in_silence(&self) -> bool {
         self.points.len() >= SILENT_SAMPLES
             && self.points.iter().rev().take(SILENT_SAMPLES).all(Point::has_unannounced_jobs)
-    }
-
-    fn wait_before_silence(&self) -> Option<f64> {
-        let mut before = self.points.iter().rev().skip_while(|point| point.is_silent()).peekable();
-        // Wake-ups may have come while pgwake wasn't listening.
-        before.peek()?.values[Curve::WakeUps as usize]?;
-        let waits: Vec<f64> = before.take(BEFORE_SILENCE).filter_map(Point::oldest_ready).collect();
-        mean(&waits)
-    }
-
-    fn longest_wait_in_silence(&self, now: Duration) -> f64 {
-        let is_recent = |point: &&Point| point.is_silent() && point.at + SILENT_WAIT_SPAN >= now;
-        self.points.iter().rev().take_while(is_recent).filter_map(Point::oldest_ready).fold(0.0, f64::max)
     }
 
     /// The mean of `curve` over the last `span`, or `None` if there are no values.

@@ -1,75 +1,227 @@
-//! Whether wake-ups reach the workers, by their reports or else by their sessions.
+//! Which link is missing between a new job and its claim: the wake-up, or a worker's answer to it.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S};
+use super::wake_chain::{Break, Chain, Polling, Step, Wait};
+use crate::diagnosis::constants::{
+    FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S,
+};
 use crate::model::{BudgetState, Reading, WorkerRow};
-use crate::text::age;
-
-const UNANNOUNCED: &str = "jobs arrive without a wake-up";
+use crate::text::{age, millis};
 
 pub(in crate::diagnosis) enum WakeUps<'a> {
     /// The workers may poll on purpose.
     Optional,
     Unremarkable,
-    /// Jobs wait for lack of one.
+    /// Jobs wait because of that.
     Missed {
-        sign: &'static str,
+        missing: Break,
         why: String,
     },
     /// The share of new jobs that were found without one.
     Counted(&'a Reading<Option<f64>>),
 }
 
-impl<'a> Facts<'a> {
-    pub(in crate::diagnosis) fn wake_ups(&self) -> WakeUps<'a> {
-        if self.reports_no_workers() {
-            return by_sessions(*self);
+impl Break {
+    pub(crate) fn sign(self) -> &'static str {
+        match self {
+            Self::Unsent => "jobs arrive without a wake-up",
+            Self::Unanswered => "nobody answers wake-ups",
         }
-        let is_silent =
-            self.heard.is_some_and(|heard| heard.is_silent && heard.longest_wait_s >= NOT_ANNOUNCED);
-        // No wake-up is sent when a scheduled job becomes due. pgwake's workers track due times, but workers that use the
-        // SQL functions may only poll.
-        let are_idle = self.is_idle()
-            && self.oldest() >= PICK_UP_S
-            && self.sample.live_reports().any(|w| sleeps(*self, w));
-        let listens = self.sample.live_reports().any(|worker| !worker.uses_sql());
-        if listens && may_claim(*self) && (is_silent || are_idle) {
-            let sign = if is_silent { UNANNOUNCED } else { "workers are idle" };
-            let why = format!(
-                "{sign}, so workers find them by their fallback scan within {}",
-                age(self.fallback_s)
-            );
-            return WakeUps::Missed { sign, why };
+    }
+
+    fn next_step(self) -> &'static str {
+        match self {
+            Self::Unsent => "nothing sends them, so check the trigger or the producer",
+            Self::Unanswered => "restart the worker; a pooler may be in the way",
         }
-        WakeUps::Counted(&self.sample.vitals.fallback_share)
     }
 }
 
-/// Workers that don't report may well poll, so this needs a session that listens, and new jobs for which
-/// the library's wake-up wasn't sent.
-fn by_sessions(facts: Facts<'_>) -> WakeUps<'_> {
-    if !facts.sample.ways.always_wakes {
-        return WakeUps::Optional;
+impl<'a> Facts<'a> {
+    /// What this sample adds to the chain. It came `seconds` after the one before.
+    pub(in crate::diagnosis) fn step_of_chain(&self, wake_ups: f64, seconds: f64) -> Option<Step> {
+        self.sample.vitals.oldest_ready.current()?;
+        let waited_s = self.oldest_free();
+        // Work is dated by the sample that first shows it.
+        let has_worked = self.quiet_s().is_some_and(|quiet_s| quiet_s + seconds + SAME_AGE_S < waited_s);
+        let wait = if waited_s <= 0.0 {
+            Wait::Nobody
+        } else if self.at_work() != Some(0) || has_worked || self.is_blocked() {
+            Wait::Excused
+        } else {
+            Wait::Idle(waited_s)
+        };
+        let newest =
+            self.leases().iter().filter(|lease| lease.attempts <= Some(1)).max_by_key(|lease| lease.since);
+        let claimed_after_s = newest.and_then(|lease| {
+            let (due, start) = lease.run.due.zip(lease.since)?;
+            let after_s = (start - due).as_seconds_f64();
+            let is_new = (self.sample.taken_at - start).as_seconds_f64() <= seconds;
+            (is_new && (0.0..=seconds).contains(&after_s)).then_some(after_s)
+        });
+        Some(Step {
+            seconds,
+            has_wake_up: wake_ups > 0.0,
+            has_new_job: self.sample.flow.arrived.current().map(|rate| *rate > 0.0),
+            has_moved: self.quiet_s().is_some_and(|quiet_s| quiet_s <= seconds)
+                || self.sample.flow.done.current() > Some(&0.0),
+            wait,
+            claimed_after_s,
+        })
     }
+
+    fn chain(&self) -> Chain {
+        self.heard.map(|heard| heard.chain).unwrap_or_default()
+    }
+
+    /// A link is missing if a worker is known to be ready for the jobs that wait. Its report, its session or its polls show that.
+    pub(in crate::diagnosis) fn wake_ups(&self) -> WakeUps<'a> {
+        let is_silent = self.heard.is_some_and(|heard| heard.is_silent);
+        let missing = if is_silent { Break::Unsent } else { Break::Unanswered };
+        let missed = |missing: Break, effect: String| {
+            let hint = if missing == Break::Unanswered && self.seems_to_lack_listener() {
+                " · no session is seen to listen"
+            } else {
+                ""
+            };
+            WakeUps::Missed {
+                missing,
+                why: format!("{}, so {effect}{hint} · {}", missing.sign(), missing.next_step()),
+            }
+        };
+        if reports_idle_listener(*self, is_silent) {
+            return missed(
+                missing,
+                format!("workers find jobs by their fallback scan within {}", age(self.fallback_s)),
+            );
+        }
+        if let Some(polling) = self.polling().filter(|polling| self.is_delay(polling.wait_s)) {
+            return missed(polling.missing, waits_for_poll(polling));
+        }
+        if is_silent && has_idle_session(*self) {
+            return missed(missing, "they wait for the next poll".to_owned());
+        }
+        if !self.reports_no_workers() {
+            WakeUps::Counted(&self.sample.vitals.fallback_share)
+        } else if self.sample.ways.always_wakes || self.chain().claimed_within_s.is_some() {
+            WakeUps::Unremarkable
+        } else {
+            WakeUps::Optional
+        }
+    }
+
+    fn polling(&self) -> Option<Polling> {
+        if self.is_blocked() || self.starts_on_demand(self.lateness().job_type) {
+            return None;
+        }
+        self.chain().polling
+    }
+
+    /// Only where wake-ups are expected.
+    fn lacking(&self) -> Option<Break> {
+        let chain = self.chain();
+        let are_expected = self.sample.ways.always_wakes || chain.claimed_within_s.is_some();
+        if are_expected { chain.lacking } else { None }
+    }
+
+    /// Whether such a wait is a fault. Some workers poll on purpose.
+    fn is_delay(&self, wait_s: f64) -> bool {
+        let default_s = self.sample.activity.poll.current().copied().unwrap_or(0.0);
+        let was_prompt = self.chain().claimed_within_s.is_some();
+        was_prompt && wait_s >= NOT_POLLED_S
+            || self.sample.ways.always_wakes && wait_s >= JUST_NOW_S.max(default_s * FAR_BEYOND_POLL)
+    }
+
+    /// Only a hint: the server shows a session's last statement, and not its channels.
+    fn seems_to_lack_listener(&self) -> bool {
+        self.worker_sessions().is_some_and(|sessions| sessions.listeners == 0 && sessions.unclear == 0)
+    }
+
+    /// A remark for a healthy queue whose workers don't report: how soon they claim, or why they don't.
+    pub(in crate::diagnosis) fn about_wake_ups(&self) -> Option<String> {
+        if !self.reports_no_workers() {
+            return None;
+        }
+        if let Some(polling) = self.polling() {
+            return Some(format!("{}, so {}", polling.missing.sign(), waits_for_poll(polling)));
+        }
+        if let Some(lacking) = self.lacking() {
+            return Some(lacking.sign().to_owned());
+        }
+        // Coarse, so that a calm screen stays still.
+        let seconds = self.chain().claim_within_s?;
+        let bound = [0.1, 1.0]
+            .into_iter()
+            .find(|bound| seconds <= *bound + 0.05 * *bound)
+            .unwrap_or(seconds.ceil());
+        Some(format!("claimed within {}", age(bound)))
+    }
+
+    /// The three links, for the Wake-ups screen. `None` if pgwake doesn't listen, or if all is well and workers report their own times.
+    pub(crate) fn describe_chain(&self) -> Option<ChainText> {
+        let heard = self.heard?;
+        let polling = self.polling();
+        let (missing, is_fault) = match self.wake_ups() {
+            WakeUps::Missed { missing, .. } => (Some(missing), true),
+            _ => (polling.map(|polling| polling.missing).or(self.lacking()), false),
+        };
+        if missing.is_none() && !self.reports_no_workers() {
+            return None;
+        }
+        let late = polling.map_or_else(|| "jobs wait".to_owned(), waits_for_poll);
+        let text = match (missing, heard.chain.claim_within_s) {
+            (Some(Break::Unsent), _) => format!("commit → no wake-up is sent → {late}"),
+            (Some(Break::Unanswered), _) => format!("commit → wake-up → nobody answers, so {late}"),
+            (None, Some(seconds)) => {
+                format!("commit → wake-up → claim within {}", millis(Some(seconds * 1e3)))
+            }
+            (None, None) if heard.is_silent => {
+                "commit → no wake-up is sent → workers find the jobs by themselves".to_owned()
+            }
+            (None, None) => {
+                "commit → wake-up → claim: not measured until idle workers get new jobs".to_owned()
+            }
+        };
+        Some(ChainText { text, is_fault })
+    }
+}
+
+pub(crate) struct ChainText {
+    pub text: String,
+    pub is_fault: bool,
+}
+
+fn waits_for_poll(polling: Polling) -> String {
+    format!("jobs wait about {} for a poll", age(polling.wait_s.round()))
+}
+
+/// Whether a worker says that it listens and could claim, while jobs wait.
+fn reports_idle_listener(facts: Facts<'_>, is_silent: bool) -> bool {
+    let is_unannounced =
+        is_silent && facts.heard.is_some_and(|heard| heard.longest_wait_s >= NOT_ANNOUNCED);
+    // No wake-up is sent when a scheduled job becomes due. pgwake's workers track due times, but workers that use the
+    // SQL functions may only poll.
+    let are_idle = facts.is_idle()
+        && facts.oldest() >= PICK_UP_S
+        && facts.sample.live_reports().any(|w| sleeps(facts, w));
+    let listens = facts.sample.live_reports().any(|worker| !worker.uses_sql());
+    listens && may_claim(facts) && (is_unannounced || are_idle)
+}
+
+/// Whether a session is known to listen and has nothing to do, while jobs wait for longer than a quick poll takes.
+fn has_idle_session(facts: Facts<'_>) -> bool {
     let sessions = facts.worker_sessions().unwrap_or_default();
     // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
     let is_there = sessions.workers > 0 || facts.sample.live_workers().next().is_some();
-    let was_woken = facts.heard.and_then(|heard| heard.wait_before_s).is_some_and(|wait| wait <= PICK_UP_S);
-    let listens = sessions.listeners > 0 || is_there && was_woken;
-    let is_silent = facts.heard.is_some_and(|heard| heard.is_silent);
+    let was_woken = is_there && facts.chain().claimed_within_s.is_some();
     let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
-    let is_idle = facts.at_work() == Some(0);
-    // Each poll empties the queue, and the fault remains.
-    let was_polled = was_woken
-        && facts
-            .heard
-            .is_some_and(|heard| heard.wait_since_s >= NOT_POLLED_S && facts.oldest() < heard.wait_since_s);
-    let jobs_wait = is_idle && waited >= NOT_POLLED_S || was_polled;
-    if !(listens && is_silent && jobs_wait) || facts.is_blocked() {
-        return WakeUps::Unremarkable;
-    }
-    let why = format!("a worker listens, but {UNANNOUNCED} and wait for its next poll");
-    WakeUps::Missed { sign: UNANNOUNCED, why }
+    let would_listen = sessions.listeners > 0 || is_there && facts.is_delay(waited);
+    let listens = was_woken || would_listen && facts.sample.ways.always_wakes;
+    facts.reports_no_workers()
+        && listens
+        && facts.at_work() == Some(0)
+        && waited >= NOT_POLLED_S
+        && !facts.is_blocked()
 }
 
 /// Whether a worker is awake enough to report, but doesn't look for the jobs that wait. If no wake-up is sent, that

@@ -106,6 +106,11 @@ impl<V: Default> QueueWatch<V> {
         self.totals.add_sample(&sample, self.newest().map(|before| before.taken_at));
         self.reconnects.add_sample(&sample, self.sample.as_ref().map(|(before, _)| before.as_ref()), mono);
         self.series.push(&sample, heard, mono);
+        let facts = Facts::new(&sample, None, &rules.limits, rules.fallback_s);
+        match heard.and_then(|wake_ups| facts.step_of_chain(wake_ups, self.age_s(mono))) {
+            Some(step) => self.series.chain.add(step),
+            None => self.series.chain.interrupt(),
+        }
         if rules.is_in_fleet {
             let three_samples = Duration::from_millis(sample.cost.effective_ms) * 3;
             self.series.forget_before(mono.saturating_sub(KEPT_IN_FLEET.max(three_samples)));

@@ -8,7 +8,7 @@ mod waits;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::tui::Ui;
+use crate::tui::{Role, Ui, paint};
 use lanes::{Lanes, Window};
 
 /// Width of the column that says who acts, in cells.
@@ -22,6 +22,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some((since, until)) = guide.and_then(|guide| Some((guide.since?, guide.until))) {
         return lesson::draw(ui, buf, area, since, until);
     }
+    let area = draw_chain(ui, buf, area);
     let lanes = Lanes::live(ui, Window::live(ui, area.width));
     // When space is tight, the timelines come first, then the steps, then the waits.
     let least = (lanes.least_rows() + FRAME).min(area.height);
@@ -37,4 +38,17 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     jobs::draw(ui, buf, top);
     lanes::draw_live(ui, buf, middle, &lanes);
     waits::draw(ui, buf, Rect { y: middle.bottom(), height: value, ..area });
+}
+
+/// Says in one line which link is missing between a commit and its claim, or how long they take. Returns the rest of the area.
+fn draw_chain(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+    let chain = ui.app.finding_facts(ui.now).and_then(|facts| facts.describe_chain());
+    let Some(chain) = chain.filter(|_| area.height > ONE_JOB) else { return area };
+    let role = if chain.is_fault { Role::Warn } else { Role::Text };
+    paint::draw_lines(
+        buf,
+        Rect { height: 1, ..area },
+        &[vec![ui.piece(format!("  {}", chain.text), role)]],
+    );
+    Rect { y: area.y + 1, height: area.height - 1, ..area }
 }

@@ -1,0 +1,224 @@
+//! Follows the chain from a new job over its wake-up to its claim, sample by sample.
+//!
+//! A deploy leaves wake-ups unanswered, too. A worker that only polls differs in that it takes the waiting jobs, and then
+//! lets the next ones wait again.
+
+use crate::diagnosis::constants::{AT_ONCE_S, PICK_UP_S, PROMPT_JOBS, WAITS_S};
+
+/// The longest time to a claim counts this much less with each further claim.
+const FADES: f64 = 0.9;
+/// Without a job that waits, a poll says nothing about the present after this many seconds.
+const POLL_COUNTS_FOR_S: f64 = 300.0;
+
+/// The link of the chain that is missing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Break {
+    Unsent,
+    Unanswered,
+}
+
+/// What the first free job has to put up with.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(in crate::diagnosis) enum Wait {
+    Nobody,
+    /// No worker has done anything in the seconds since it became due.
+    Idle(f64),
+    /// Workers are busy or can't claim, so its wait says nothing about wake-ups.
+    Excused,
+}
+
+impl Wait {
+    fn seconds(self) -> f64 {
+        if let Self::Idle(seconds) = self { seconds } else { 0.0 }
+    }
+}
+
+/// One sample.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) struct Step {
+    /// Since the sample before.
+    pub seconds: f64,
+    pub has_wake_up: bool,
+    /// `None` if arrivals can't be counted.
+    pub has_new_job: Option<bool>,
+    /// Whether a job seems to have started or ended. A new job may only be scheduled.
+    pub has_moved: bool,
+    pub wait: Wait,
+    /// The time from due to start of the job that has started last.
+    pub claimed_after_s: Option<f64>,
+}
+
+/// A time in which a job waited beside idle workers.
+#[derive(Clone, Copy, Debug, Default)]
+struct Lull {
+    seconds: f64,
+    /// Samples with new jobs and a wake-up, and those without one.
+    announced: u32,
+    unannounced: u32,
+    /// How long it had lasted at the first such wake-up.
+    woken_after_s: Option<f64>,
+}
+
+impl Lull {
+    /// `None` if only scheduled jobs have waited, or not for long.
+    fn missing_link(&self) -> Option<Break> {
+        if self.seconds < WAITS_S {
+            return None;
+        }
+        if self.unannounced > self.announced {
+            return Some(Break::Unsent);
+        }
+        let is_unanswered = self.woken_after_s.is_some_and(|at| self.seconds - at >= PICK_UP_S);
+        is_unanswered.then_some(Break::Unanswered)
+    }
+}
+
+/// Workers take new jobs only when they poll.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Polling {
+    pub missing: Break,
+    /// About how long the first job waits for a poll.
+    pub wait_s: f64,
+}
+
+/// What is known about the chain.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Chain {
+    pub(crate) polling: Option<Polling>,
+    /// What the jobs lack that wait beside idle workers now. Without `polling`, there may as well be no worker for them.
+    pub(crate) lacking: Option<Break>,
+    /// An upper bound of the time from commit to claim, while a claim follows each wake-up.
+    pub(crate) claim_within_s: Option<f64>,
+    /// The same for the last time when that was so.
+    pub(crate) claimed_within_s: Option<f64>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::diagnosis) struct ChainWatch {
+    /// The last two steps, newest first. A job may be counted one sample before its wake-up, or after it.
+    before: [Option<Step>; 2],
+    lull: Lull,
+    /// The last lull that a poll ended, unless jobs have started at once since.
+    polled: Option<Polling>,
+    /// Whether the lull before that one was alike.
+    is_repeated: bool,
+    /// Samples in a row whose announced jobs were claimed at once.
+    prompt: u32,
+    /// Samples in a row whose new jobs were claimed too soon for a slow poll, with a wake-up or without.
+    quick: u32,
+    /// Seconds since a job last waited for long beside idle workers.
+    calm_s: f64,
+    measured_s: Option<f64>,
+    claimed_within_s: Option<f64>,
+}
+
+impl ChainWatch {
+    /// pgwake didn't listen, or didn't get the waiting jobs.
+    pub(in crate::diagnosis) fn interrupt(&mut self) {
+        (self.before, self.lull) = Default::default();
+    }
+
+    pub(in crate::diagnosis) fn add(&mut self, mut step: Step) {
+        let [last, second_last] = self.before;
+        // A job that has waited behind something else starts no lull.
+        if last.is_some_and(|last| last.wait == Wait::Excused)
+            && step.wait.seconds() > step.seconds + PICK_UP_S
+        {
+            step.wait = Wait::Excused;
+        }
+        self.before = [Some(step), last];
+        let waited_s = step.wait.seconds();
+        if waited_s < self.lull.seconds {
+            self.end_lull();
+        }
+        self.calm_s += step.seconds;
+        if waited_s >= WAITS_S {
+            (self.calm_s, self.quick) = (0.0, 0);
+        }
+        if waited_s >= PICK_UP_S {
+            (self.prompt, self.measured_s) = (0, None);
+        } else if let Some(measured_s) = &mut self.measured_s {
+            *measured_s = measured_s.max(waited_s);
+        }
+        let Some(last) = last else { return };
+        let has_job = |step: Step| step.has_new_job != Some(false);
+        let is_announced = step.has_wake_up && (has_job(step) || has_job(last) && !last.has_wake_up);
+        let is_silent =
+            !step.has_wake_up && !last.has_wake_up && second_last.is_some_and(|it| !it.has_wake_up);
+        if waited_s > 0.0 {
+            self.lull.seconds = waited_s;
+            if is_announced {
+                self.lull.announced += 1;
+                self.lull.woken_after_s.get_or_insert(waited_s);
+            } else if is_silent && last.has_new_job == Some(true) {
+                self.lull.unannounced += 1;
+            }
+        }
+        if !step.has_moved || step.wait == Wait::Excused || self.may_still_drain() {
+            return;
+        }
+        if is_announced && waited_s < AT_ONCE_S {
+            self.add_prompt_claim(step);
+        }
+        if has_job(step) || has_job(last) {
+            self.quick += 1;
+        }
+        if self.quick >= PROMPT_JOBS {
+            self.forget_polls();
+        }
+    }
+
+    /// A worker that has just polled goes on claiming for a while, without any wake-up.
+    fn may_still_drain(&self) -> bool {
+        self.polled.is_some_and(|polled| self.calm_s < (polled.wait_s / 4.0).max(WAITS_S * 2.0))
+    }
+
+    fn end_lull(&mut self) {
+        let lull = std::mem::take(&mut self.lull);
+        let Some(missing) = lull.missing_link() else { return };
+        let earlier = self.polled.filter(|earlier| earlier.missing == missing);
+        self.is_repeated = earlier.is_some();
+        // Jobs arrive at any time between two polls, so a shorter wait lowers the figure only by and by.
+        let wait_s = lull.seconds.max(earlier.map_or(0.0, |earlier| (earlier.wait_s + lull.seconds) / 2.0));
+        self.polled = Some(Polling { missing, wait_s });
+    }
+
+    fn forget_polls(&mut self) {
+        self.polled = None;
+        self.is_repeated = false;
+    }
+
+    fn add_prompt_claim(&mut self, step: Step) {
+        self.prompt += 1;
+        // One job may have come just before a poll.
+        if !self.is_repeated {
+            self.forget_polls();
+        }
+        if let Some(seconds) = step.claimed_after_s {
+            self.measured_s = Some(seconds.max(self.measured_s.unwrap_or(0.0) * FADES));
+        }
+        if self.prompt >= PROMPT_JOBS {
+            self.claimed_within_s = Some(self.measured_s.unwrap_or(step.seconds));
+        }
+    }
+
+    pub(in crate::diagnosis) fn chain(&self) -> Chain {
+        let lacking = self.lull.missing_link();
+        let goes_on = |polled: &Polling| {
+            // No deploy makes wake-ups stop, so one poll is proof enough of that.
+            let have_stopped = polled.missing == Break::Unsent && self.claimed_within_s.is_some();
+            lacking == Some(polled.missing)
+                || (self.is_repeated || have_stopped) && self.calm_s < POLL_COUNTS_FOR_S
+        };
+        // A poll that's long overdue has another cause.
+        let is_overdue = |polled: &Polling| self.lull.seconds > polled.wait_s * 2.0 + PICK_UP_S * 5.0;
+        let polling = self.polled.filter(|polled| goes_on(polled) && !is_overdue(polled));
+        Chain {
+            polling: polling
+                .map(|polled| Polling { wait_s: polled.wait_s.max(self.lull.seconds), ..polled }),
+            lacking,
+            claim_within_s: self.claimed_within_s.filter(|_| self.prompt >= PROMPT_JOBS),
+            claimed_within_s: self.claimed_within_s,
+        }
+    }
+}
