@@ -84,8 +84,13 @@ fn a_worker_that_stops_hearing_is_named_from_its_second_poll_until_it_hears_agai
         assert!(detail.contains("nobody answers") && detail.contains("restart the worker"), "{detail}");
     }
     let verdict =
-        play(false, &[(Phase::Prompt, 15), (Phase::Deaf, 60), (Phase::Prompt, 20)]).diagnosis(end());
+        play(false, &[(Phase::Prompt, 15), (Phase::Deaf, 60), (Phase::Prompt, 35)]).diagnosis(end());
     assert!(verdict.name == "healthy" && verdict.detail.ends_with("claimed within 1.0s"), "{verdict:?}");
+}
+
+#[test]
+fn a_poll_that_keeps_finding_jobs_for_a_while_ends_no_warning() {
+    assert!(warning(false, &[(Phase::Prompt, 15), (Phase::Deaf, 40), (Phase::Prompt, 12)]).is_some());
 }
 
 #[test]
@@ -116,7 +121,7 @@ fn a_latecomer_sees_the_missing_link_before_the_first_poll() {
 
 #[test]
 fn the_warning_ends_when_the_worker_polls_quickly() {
-    let verdict = play(true, &[(Phase::NoTrigger, 60), (Phase::QuickPoll, 18)]).diagnosis(end());
+    let verdict = play(true, &[(Phase::NoTrigger, 60), (Phase::QuickPoll, 35)]).diagnosis(end());
     assert!(verdict.name == "healthy" && !verdict.detail.contains("for a poll"), "{verdict:?}");
 }
 

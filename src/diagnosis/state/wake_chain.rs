@@ -69,7 +69,7 @@ impl Lull {
             return Some(Break::Unsent);
         }
         let is_unanswered = self.woken_after_s.is_some_and(|at| self.seconds - at >= PICK_UP_S);
-        is_unanswered.then_some(Break::Unanswered)
+        (is_unanswered && self.announced > self.unannounced).then_some(Break::Unanswered)
     }
 }
 
@@ -106,7 +106,7 @@ pub(in crate::diagnosis) struct ChainWatch {
     prompt: u32,
     /// Samples in a row whose new jobs were claimed too soon for a slow poll, with a wake-up or without.
     quick: u32,
-    /// Seconds since a job last waited for long beside idle workers.
+    /// Seconds in which workers have kept up, since a job last waited for long beside idle ones.
     calm_s: f64,
     measured_s: Option<f64>,
     claimed_within_s: Option<f64>,
@@ -131,7 +131,9 @@ impl ChainWatch {
         if waited_s < self.lull.seconds {
             self.end_lull();
         }
-        self.calm_s += step.seconds;
+        if step.wait != Wait::Excused {
+            self.calm_s += step.seconds;
+        }
         if waited_s >= WAITS_S {
             (self.calm_s, self.quick) = (0.0, 0);
         }
@@ -170,7 +172,16 @@ impl ChainWatch {
 
     /// A worker that has just polled goes on claiming for a while, without any wake-up.
     fn may_still_drain(&self) -> bool {
-        self.polled.is_some_and(|polled| self.calm_s < (polled.wait_s / 4.0).max(WAITS_S * 2.0))
+        let Some(polled) = self.polled else { return false };
+        if self.is_certain(polled) {
+            return self.calm_s < polled.wait_s.max(WAITS_S * 5.0);
+        }
+        self.calm_s < (polled.wait_s / 4.0).max(WAITS_S * 2.0)
+    }
+
+    /// Whether it was no deploy. That doesn't come twice in a row, and doesn't make wake-ups stop.
+    fn is_certain(&self, polled: Polling) -> bool {
+        self.is_repeated || polled.missing == Break::Unsent && self.claimed_within_s.is_some()
     }
 
     fn end_lull(&mut self) {
@@ -205,10 +216,7 @@ impl ChainWatch {
     pub(in crate::diagnosis) fn chain(&self) -> Chain {
         let lacking = self.lull.missing_link();
         let goes_on = |polled: &Polling| {
-            // No deploy makes wake-ups stop, so one poll is proof enough of that.
-            let have_stopped = polled.missing == Break::Unsent && self.claimed_within_s.is_some();
-            lacking == Some(polled.missing)
-                || (self.is_repeated || have_stopped) && self.calm_s < POLL_COUNTS_FOR_S
+            lacking == Some(polled.missing) || self.is_certain(*polled) && self.calm_s < POLL_COUNTS_FOR_S
         };
         // A poll that's long overdue has another cause.
         let is_overdue = |polled: &Polling| self.lull.seconds > polled.wait_s * 2.0 + PICK_UP_S * 5.0;
