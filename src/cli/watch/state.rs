@@ -66,12 +66,14 @@ impl Sink for State {
                 *self.logged_loss.lock() = Some(loss.clone());
             }
             Event::Link(Link::Retry { loss, .. }) if self.logs => {
-                if self.logged_loss.lock().replace(loss.clone()).as_ref() != Some(loss) {
+                let logged = self.logged_loss.lock().replace(loss.clone());
+                if logged.as_ref() != Some(loss) {
                     print_err(format_args!("pgwake: can't connect: {loss}; trying again"));
                 }
             }
             Event::Link(Link::Up(_)) => {
-                if self.logged_loss.lock().take().is_some() {
+                let logged = self.logged_loss.lock().take();
+                if logged.is_some() {
                     print_err("pgwake: connected again");
                 }
             }
