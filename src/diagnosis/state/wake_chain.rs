@@ -225,7 +225,7 @@ impl ChainWatch {
             polling: polling
                 .map(|polled| Polling { wait_s: polled.wait_s.max(self.lull.seconds), ..polled }),
             lacking,
-            claim_within_s: self.claimed_within_s.filter(|_| self.prompt >= PROMPT_JOBS),
+            claim_within_s: if self.prompt >= PROMPT_JOBS { self.claimed_within_s } else { None },
             claimed_within_s: self.claimed_within_s,
         }
     }

@@ -86,7 +86,7 @@ impl<'a> Facts<'a> {
             };
             WakeUps::Missed {
                 missing,
-                why: format!("{}, so {effect}{hint} · {}", missing.sign(), missing.next_step()),
+                why: format!("{}, so {effect} · {}{hint}", missing.sign(), missing.next_step()),
             }
         };
         if reports_idle_listener(*self, is_silent) {

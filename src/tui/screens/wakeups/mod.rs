@@ -43,7 +43,10 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 /// Says in one line which link is missing between a commit and its claim, or how long they take. Returns the rest of the area.
 fn draw_chain(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let chain = ui.app.finding_facts(ui.now).and_then(|facts| facts.describe_chain());
-    let Some(chain) = chain.filter(|_| area.height > ONE_JOB) else { return area };
+    let Some(chain) = chain else { return area };
+    if area.height <= ONE_JOB {
+        return area;
+    }
     let role = if chain.is_fault { Role::Warn } else { Role::Text };
     paint::draw_lines(
         buf,
