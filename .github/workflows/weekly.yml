@@ -27,6 +27,7 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: PGWAKE_THOROUGH=1 cargo test --locked
+      - run: PGWAKE_THOROUGH=1 cargo test --locked --test live -- --ignored
       - run: target/debug/pgwake drill all
 
   newest-libraries:

@@ -44,7 +44,7 @@ impl Run {
     fn start(scenario: &Scenario) -> Self {
         let file = tempfile::NamedTempFile::new().expect("a temporary file");
         let ran = live_tests()
-            .args(["--test-threads", "1", "--exact"])
+            .args(["--test-threads", "1", "--include-ignored", "--exact"])
             .args(names_of_tests(scenario))
             .env("PGWAKE_FIGURES", file.path())
             .output()

@@ -5,6 +5,7 @@
 use serde_json::Value;
 
 use super::library_scene::Scene;
+use crate::effort::every_third;
 use crate::program;
 use crate::support::database_on;
 use crate::support::library::fixture;
@@ -253,7 +254,7 @@ async fn a_worker_whose_heartbeat_has_stopped_is_not_alive() {
 
 #[tokio::test]
 async fn a_live_worker_of_another_queue_is_told_apart_from_one_of_this_queue() {
-    for (library, tables) in ONE_WORKER {
+    for (library, tables) in every_third(ONE_WORKER) {
         for (queue, serves) in [("mail", true), ("reports", false)] {
             let verdict =
                 with_one_worker(library, tables, queue, "1 hour").await.status()["diagnosis"].clone();

@@ -85,7 +85,7 @@ fn all_tables() -> impl Iterator<Item = &'static str> {
 
 #[tokio::test]
 async fn rows_from_the_future_make_ages_unknown_until_the_printed_zone_is_set() {
-    for name in all_tables() {
+    for name in every_third(all_tables()) {
         let app = App::new(name, "UTC", "Asia/Kolkata").await;
         app.sql("select add_ready(5, 'mail', '40 min'), add_ready(5, 'mail', '0 s')").await;
         let ran = app.run(&["check"]);

@@ -1,7 +1,7 @@
 //! Runs every manual action while workers claim, renew and finish the same jobs. Nothing may deadlock,
 //! and no job may get lost.
 
-use crate::effort::effort;
+use crate::effort::{effort, every_third};
 use crate::support;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -115,7 +115,7 @@ async fn concurrent_actions_and_workers_never_deadlock_or_lose_a_job() {
     // Detect deadlocks quickly.
     let settings = vec![("deadlock_timeout".to_owned(), "10ms".to_owned())];
     let server = Server::start(Options { settings, ..copied() }).unwrap();
-    for profile in ["jobs", "outbox", "jobs-plain"] {
+    for profile in every_third(["jobs", "outbox", "jobs-plain"]) {
         let db = Arc::new(database_on(&server).await);
         let migrating = support::queue::session_for(&db, pgwake::postgres::Purpose::Command).await;
         pgwake::queue::migrate(&migrating).await.unwrap();

@@ -157,8 +157,8 @@ async fn go_beyond_lowered_limits(name: &str) {
     running_jobs_are_listed(&table).await;
 }
 
-/// These always have their full size: pgwake's own table, libraries that keep and delete done jobs, and a hand-written one.
-const AT_FULL_SIZE: [&str; 4] = ["jobs", "oban", "graphile-worker", "own-status"];
+/// These always have their full size: pgwake's own table, which keeps done jobs, and that of a library which deletes them.
+const AT_FULL_SIZE: [&str; 2] = ["jobs", "graphile-worker"];
 
 async fn try_sizes(name: &str) {
     if effort(AT_FULL_SIZE.contains(&name), true) {
@@ -169,13 +169,19 @@ async fn try_sizes(name: &str) {
 }
 
 macro_rules! tables {
-    ($($test:ident)*) => {
+    ($($test:ident)*; weekly: $($weekly:ident)*) => {
         $(#[tokio::test]
         async fn $test() {
             try_sizes(&file_of(stringify!($test))).await;
         })*
 
-        const TESTS: &[&str] = &[$(stringify!($test)),*];
+        $(#[tokio::test]
+        #[ignore = "weekly"]
+        async fn $weekly() {
+            try_sizes(&file_of(stringify!($weekly))).await;
+        })*
+
+        const TESTS: &[&str] = &[$(stringify!($test),)* $(stringify!($weekly)),*];
     };
 }
 
@@ -185,11 +191,11 @@ fn file_of(test: &str) -> String {
 }
 
 tables! {
-    absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
-    good_job good_job_3 graphile_worker graphile_worker_0_dot_15 hangfire jobrunr jobs jobs_plain laravel
-    oban outbox own_processed_at own_status own_uuid pg_boss pg_boss_10 pg_boss_11 pg_boss_12_dot_12
-    pg_boss_9 pgmq pgqueuer procrastinate procrastinate_2 procrastinate_3_dot_0 quartz que river
-    solid_queue spring_modulith sqlxmq symfony_messenger underway
+    absurd good_job graphile_worker jobs laravel oban own_status pg_boss pgmq procrastinate river solid_queue;
+    weekly: apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
+    good_job_3 graphile_worker_0_dot_15 hangfire jobrunr jobs_plain outbox own_processed_at own_uuid
+    pg_boss_10 pg_boss_11 pg_boss_12_dot_12 pg_boss_9 pgqueuer procrastinate_2 procrastinate_3_dot_0 quartz
+    que spring_modulith sqlxmq symfony_messenger underway
 }
 
 #[test]

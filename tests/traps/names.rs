@@ -41,6 +41,7 @@ async fn no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_pu
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "weekly"]
 async fn no_command_that_reads_as_a_watcher_calls_a_function_or_operator_in_public() {
     assert_reading_springs_no_trap("watcher", &Vec::from_iter(every_third(READING).cloned())).await;
 }
@@ -79,7 +80,7 @@ async fn objects_in_public_cannot_shadow_built_in_ones() {
       create trigger a before insert or update on pgwake.jobs for each row execute function pgwake.on_change()";
     sql(&scene::session(&db, "postgres").await, trigger).await;
     for &role in readers() {
-        run_all(&db, role, READING, &[], &mut findings).await;
+        run_all(&db, role, &Vec::from_iter(every_third(READING).cloned()), &[], &mut findings).await;
     }
     run_all(&db, "postgres", &outside_public(), &[], &mut findings).await;
     findings.judge();

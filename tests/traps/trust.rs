@@ -64,6 +64,7 @@ async fn a_superuser_skips_untrusted_relations() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "weekly"]
 async fn a_role_that_can_read_all_tables_skips_untrusted_relations() {
     assert_relations_of_others_are_left_out("watcher").await;
 }
@@ -82,7 +83,7 @@ async fn a_trusted_queue_works_alongside_untrusted_relations() {
 #[tokio::test(flavor = "multi_thread")]
 async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
     let mut findings = Findings::default();
-    for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
+    for trap in every_third(TRAPS.iter().filter(|t| t.admin.is_empty())) {
         let db = scene::bare_database().await;
         lay(&db, trap).await;
         for &role in readers() {
@@ -161,7 +162,7 @@ async fn a_target_in_the_config_file_can_trust_an_owner() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_dashboard_asks_before_reading_an_untrusted_relation() {
     let db = scene::bare_database().await;
-    for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
+    for trap in every_third(TRAPS.iter().filter(|t| t.admin.is_empty())) {
         lay(&db, trap).await;
     }
     let mut findings = Findings::default();

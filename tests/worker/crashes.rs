@@ -11,6 +11,7 @@ use pgwake::worker::Setup;
 use tokio::sync::Notify;
 
 use super::tables::{Table, count, insert};
+use crate::effort::every_third;
 use crate::support::figures::side_by_side;
 use crate::support::queue::{ask, migrated, number, run};
 use crate::support::{DEADLINE, wait_until};
@@ -71,7 +72,7 @@ async fn only_the_job_that_kills_its_worker_fails() {
         (Table::NoToken, 5, 1),
         (Table::NoHolder, 2, 1),
     ];
-    side_by_side(cases.map(|(table, most, sessions)| async move {
+    side_by_side(every_third(cases).map(|(table, most, sessions)| async move {
         let (bench, p) = table.create().await;
         for (job_type, n) in [("boom", 1), ("mail", 4), ("boom", 1), ("mail", 4)] {
             bench.run(&insert(&p, job_type, n)).await;
