@@ -40,6 +40,9 @@ pub enum Action {
     Job(JobAction),
     ReleaseExpired,
     RetryAll,
+    GiveUpAll,
+    RunAllNow,
+    StopAction,
     CancelQuery,
     Terminate,
     Wake,
@@ -97,6 +100,8 @@ impl Action {
             Self::Job(_)
                 | Self::ReleaseExpired
                 | Self::RetryAll
+                | Self::GiveUpAll
+                | Self::RunAllNow
                 | Self::CancelQuery
                 | Self::Terminate
                 | Self::Wake
@@ -107,21 +112,31 @@ impl Action {
 
     /// Whether this action opens or changes the selected row.
     pub fn is_about_a_row(self) -> bool {
-        let is_about_all =
-            matches!(self, Self::ReleaseExpired | Self::RetryAll | Self::Wake | Self::Worker);
+        let is_about_all = self.on_whole_list().is_some() || matches!(self, Self::Wake | Self::Worker);
         matches!(self, Self::Open | Self::Details | Self::Payload) || self.changes() && !is_about_all
+    }
+
+    /// What this action does to all jobs of a list.
+    pub(crate) fn on_whole_list(self) -> Option<JobAction> {
+        match self {
+            Self::ReleaseExpired => Some(JobAction::Release),
+            Self::RetryAll => Some(JobAction::Retry),
+            Self::GiveUpAll => Some(JobAction::GiveUp),
+            Self::RunAllNow => Some(JobAction::RunNow),
+            _ => None,
+        }
     }
 
     /// Whether this action needs an upper-case key, so that nobody presses it by accident.
     pub fn is_dangerous(self) -> bool {
-        matches!(self, Self::ReleaseExpired | Self::RetryAll | Self::CancelQuery | Self::Terminate)
+        self.on_whole_list().is_some() || matches!(self, Self::CancelQuery | Self::Terminate)
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Scope {
     Everywhere,
-    /// Screens with leases or the workers that have them: Overview, Leases and Workers.
+    /// Screens with leases or the workers that have them: Overview, Leases and Workers. Also lists of jobs.
     Leases,
     /// Lists whose rows have a job type: types, causes, jobs and leases.
     Types,
@@ -132,12 +147,16 @@ pub enum Scope {
     Demo,
     /// Every screen of a replay. These keys win over all others.
     Replay,
-    /// Lists whose rows can hold leases: jobs, leases and workers.
+    /// The same as `Sets`.
     Running,
-    /// Lists whose rows can hold failed jobs: types, causes and jobs.
+    /// The same as `Sets`.
     Failed,
     /// Lists in which a row is one job: jobs and leases.
     OneJob,
+    /// Lists whose rows stand for jobs: problems, types, causes, jobs, leases and workers.
+    Sets,
+    /// Every screen, while an action on many jobs runs.
+    LongAction,
 }
 
 impl Scope {
@@ -145,11 +164,13 @@ impl Scope {
     pub fn place(self) -> Option<&'static str> {
         match self {
             Self::Everywhere | Self::Demo | Self::Replay => None,
-            Self::Leases => Some("on the screens Overview, Leases and Workers"),
+            Self::Leases => Some("on Overview, Leases and Workers, and on a list of jobs"),
             Self::Types => Some("on lists of types, causes, jobs and leases"),
             Self::Jobs => Some("on a list of jobs: Enter on a type or cause opens one"),
-            Self::Running => Some("on lists of jobs, leases and workers"),
-            Self::Failed => Some("on lists of types, causes and jobs"),
+            Self::Sets | Self::Running | Self::Failed => {
+                Some("on problems, types, causes, jobs, leases and workers")
+            }
+            Self::LongAction => Some("while an action on many jobs runs"),
             Self::OneJob => Some("on lists of jobs and leases"),
             Self::Sessions => Some("on the screen Sessions"),
             Self::WakeUps => Some("on the screen Wake-ups"),
@@ -250,17 +271,17 @@ pub const KEYS: &[Binding] = &[
     ),
     binding(
         Action::Job(JobAction::Release),
-        Scope::Running,
+        Scope::Sets,
         &[Key::Char('r')],
         ("release", 2),
-        "release the selected job, or all jobs of a worker (asks first)",
+        "release the running jobs of the selected row (asks first)",
     ),
     binding(
         Action::ReleaseExpired,
         Scope::Leases,
         &[Key::Char('R')],
         ("release expired", 2),
-        "release all expired leases of the listed workers (asks first)",
+        "release all expired leases in the list (asks first)",
     ),
     binding(
         Action::Pause,
@@ -271,7 +292,7 @@ pub const KEYS: &[Binding] = &[
     ),
     binding(
         Action::Job(JobAction::Retry),
-        Scope::Failed,
+        Scope::Sets,
         &[Key::Char('a')],
         ("retry", 2),
         "retry the failed jobs of the selected row (asks first)",
@@ -285,17 +306,38 @@ pub const KEYS: &[Binding] = &[
     ),
     binding(
         Action::Job(JobAction::GiveUp),
-        Scope::Jobs,
+        Scope::Sets,
         &[Key::Char('x')],
         ("give up", 2),
-        "give up the selected waiting job, so that it doesn't run (asks first)",
+        "give up the waiting jobs of the selected row (asks first)",
+    ),
+    binding(
+        Action::GiveUpAll,
+        Scope::Jobs,
+        &[Key::Char('X')],
+        ("give up all", 4),
+        "give up all waiting jobs in the list (asks first)",
     ),
     binding(
         Action::Job(JobAction::RunNow),
-        Scope::Jobs,
+        Scope::Sets,
         &[Key::Char('u')],
         ("run now", 2),
-        "make the selected scheduled job due now (asks first)",
+        "make the selected scheduled jobs due now (asks first)",
+    ),
+    binding(
+        Action::RunAllNow,
+        Scope::Jobs,
+        &[Key::Char('U')],
+        ("run all now", 6),
+        "make all scheduled jobs in the list due now (asks first)",
+    ),
+    binding(
+        Action::StopAction,
+        Scope::LongAction,
+        &[Key::Ctrl('x')],
+        HELP_ONLY,
+        "stop the action that runs, after its current batch",
     ),
     binding(
         Action::CancelQuery,

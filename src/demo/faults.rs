@@ -11,7 +11,7 @@ use super::{Demo, DemoError, Halt};
 use crate::model::{Event, Fault, Guide, Injection, InjectionStage};
 use crate::postgres::{Purpose, Session};
 use crate::queue;
-use crate::text::counted;
+use crate::text::{age, counted};
 
 /// Number of jobs to add while no worker is running.
 const MISSED: usize = 100;
@@ -104,10 +104,10 @@ impl Demo {
                 let crash = workers.crash_one().await.ok_or(DemoError::NoWorker)?;
                 injection.worker = Some(crash.name.clone());
                 injection.held = crash.held.map(|held| held.jobs);
-                let lease = self.worker_config.options.doomed_lease.as_secs();
+                let lease = age(self.worker_config.options.doomed_lease.as_secs_f64());
                 Ok(match crash.held {
                     Some(held) if held.jobs + held.messages == 0 => crash.describe(),
-                    _ => format!("{}; its leases expire within {lease} s", crash.describe()),
+                    _ => format!("{}; its jobs stay leased for up to {lease}", crash.describe()),
                 })
             }
             Fault::StopWorker => {
@@ -181,7 +181,7 @@ impl Demo {
         Ok(format!(
             "{name} crashed with {} published, but not marked SENT; sent again within {} s",
             counted(published as u64, "message"),
-            self.worker_config.options.doomed_lease.as_secs()
+            self.worker_config.short_lease().as_secs()
         ))
     }
 

@@ -58,7 +58,7 @@ pub struct DemoOptions {
     pub rate: f64,
     /// Time between fallback scans. It is shorter than in production, so that people don't have to wait.
     pub fallback: Duration,
-    /// Lease of the worker that crashes.
+    /// How long the jobs of a crashed worker stay leased. By default there's time to explain that, and to release them.
     pub doomed_lease: Duration,
     /// Approximate time after which the doomed worker crashes by itself. By default it waits until somebody asks.
     pub doomed_life: Duration,
@@ -76,7 +76,7 @@ impl Default for DemoOptions {
             server: Options::default(),
             rate: 40.0,
             fallback: Duration::from_secs(15),
-            doomed_lease: Duration::from_secs(18),
+            doomed_lease: Duration::from_secs(15 * 60),
             doomed_life: Duration::MAX,
             frozen_for: Duration::from_secs(30),
             lesson_patience: Duration::from_secs(20),
@@ -225,6 +225,8 @@ fn worker_settings(fallback: Duration) -> config::WorkerSettings {
         lease: LEASE,
         // More jobs than a worker handles per budget window, so that the demo doesn't stall on a slow machine.
         budget: Some(600),
+        // Short, so that a broken job uses up its attempts while people watch.
+        backoff: Duration::from_millis(300),
         grace: Duration::from_secs(3),
         ..config::WorkerSettings::default()
     }

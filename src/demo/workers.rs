@@ -26,6 +26,7 @@ const LAST_JOBS_WITHIN: Duration = Duration::from_secs(3);
 const GONE_WITHIN: Duration = Duration::from_secs(5);
 /// How long to wait for a new publisher to publish. It has to connect first, which is slow on a busy machine.
 const PUBLISHES_WITHIN: Duration = Duration::from_secs(15);
+const SHORT_LEASE: Duration = Duration::from_secs(18);
 /// Messages to add per round while waiting for the crashing publisher to claim some.
 const MESSAGES: usize = 6;
 /// Pause before a worker that stopped or crashed is replaced.
@@ -47,6 +48,11 @@ pub(super) struct WorkerConfig {
 }
 
 impl WorkerConfig {
+    /// The lease of a worker that may crash, while it runs. Only a crash of this worker alone leaves its jobs for longer.
+    pub(super) fn short_lease(&self) -> Duration {
+        self.options.doomed_lease.min(SHORT_LEASE)
+    }
+
     fn setup(&self, name: &str) -> Setup {
         Setup {
             name: name.to_owned(),
@@ -71,12 +77,15 @@ impl WorkerConfig {
         })
     }
 
-    /// Asks the tables what a crashed worker holds. Its handler doesn't know of claims and results on their way.
+    /// Asks the tables what a crashed worker holds, and makes its jobs stay. Its handler doesn't know of claims and results on their way.
     async fn leases_left_by(&self, name: &str) -> Option<Leased> {
         let read = async {
             let session = Session::connect(&self.conninfo, Purpose::Command).await.ok()?;
             loop {
                 if let Some(leased) = queue::leases_left_by(&session, name).await.ok()? {
+                    queue::extend_leases(&session, name, self.options.doomed_lease - self.short_lease())
+                        .await
+                        .ok()?;
                     return Some(leased);
                 }
                 sleep(Duration::from_millis(20)).await;
@@ -217,7 +226,7 @@ async fn keep_crashing(
         let name = format!("doomed-{number}");
         let handler = Arc::new(CrashHandler { deploy: config.deploy.clone(), ..CrashHandler::default() });
         let mut setup = config.setup(&name);
-        setup.settings.lease = config.options.doomed_lease;
+        setup.settings.lease = config.short_lease();
         // Run the worker in its own task: aborting the task simulates kill -9.
         let mut task = JoinSet::new();
         task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped.clone()));
@@ -266,7 +275,7 @@ pub(super) async fn crash_publisher(
     let published = || handler.finished.load(Ordering::Relaxed);
     let mut setup = config.setup(name);
     setup.profiles = config.profiles[1..].to_vec();
-    setup.settings.lease = config.options.doomed_lease;
+    setup.settings.lease = config.short_lease();
     setup.settings.eager = true;
     let (_stop, stopped) = Stop::new();
     let mut task = JoinSet::new();

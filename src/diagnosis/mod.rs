@@ -37,3 +37,5 @@ pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 /// The earlier name of [`Watch`].
 pub type Tracker = Watch;
 pub(crate) use findings::OF_FAILURES;
+pub(crate) use state::totals::RECENT_S as TOTALS_RECENT_S;
+pub(crate) use views::said::Said;

@@ -42,7 +42,7 @@ pub(crate) fn turning_points(reading: &Reading<Rebuilt>) -> Vec<Happening> {
     failing.chain(backlog.and_then(|since| began(since, "jobs began to pile up".to_owned()))).collect()
 }
 
-/// `the last 8m20s by the table: 12,000 in, 11,900 done, 40 failed attempts; older rows weren't read`.
+/// `in the 8m20s before pgwake started: 12,000 in, 11,900 done, 40 failed attempts; older rows weren't read`.
 /// `None` if nothing happened.
 pub(crate) fn describe_past(reading: &Reading<Rebuilt>) -> Option<String> {
     let Some(past) = reading.value() else {
@@ -58,7 +58,7 @@ pub(crate) fn describe_past(reading: &Reading<Rebuilt>) -> Option<String> {
     let cut = past.cut_at_s.map(|_| "older rows weren't read".to_owned());
     let notes: String =
         [cut, past.gap.clone()].into_iter().flatten().map(|note| format!("; {note}")).collect();
-    Some(format!("the last {} by the table: {totals}{notes}", age(past.length_s())))
+    Some(format!("in the {} before pgwake started: {totals}{notes}", age(past.length_s())))
 }
 
 struct Life<'a> {

@@ -92,7 +92,7 @@ impl Report<'_> {
         write_entries(&mut out, "What was done", &self.done, ACTIONS);
         match (self.done.is_empty(), self.has_audit) {
             (true, true) => out.push_str("- Nothing is on record for the last hour.\n"),
-            (_, false) => out.push_str("- Other people's releases and retries aren't on record here.\n"),
+            (_, false) => out.push_str("- What people did from other machines isn't on record here.\n"),
             (false, true) => {}
         }
         out
@@ -223,12 +223,12 @@ fn figures(facts: Facts<'_>) -> String {
     all.join(", ")
 }
 
-/// The report of `pgwake status --markdown`. `audited` is `None` if the database has no audit tables.
+/// The report of `pgwake status --markdown`.
 pub(crate) fn of_samples<'a>(
     server: &'a Server,
     samples: &'a [Sample],
     tracker: &'a Tracker,
-    audited: Option<&[Audited]>,
+    audited: &[Audited],
 ) -> Report<'a> {
     let queue = |sample: &'a Sample| {
         Some(QueueReport {
@@ -242,7 +242,7 @@ pub(crate) fn of_samples<'a>(
     };
     let mut queues: Vec<QueueReport<'a>> = samples.iter().filter_map(queue).collect();
     queues.sort_by_key(|queue| std::cmp::Reverse(queue.diagnosis.level));
-    let (mut happened, mut done) = (Vec::new(), sum_up(audited.unwrap_or_default()));
+    let (mut happened, mut done) = (Vec::new(), sum_up(audited));
     for sample in samples {
         let entry = |at, text: String| Entry { at, text: format!("{}: {text}", sample.queue) };
         let past = tracker.series(&sample.queue).and_then(Series::past).map(happenings::turning_points);
@@ -259,7 +259,7 @@ pub(crate) fn of_samples<'a>(
         unread: server.describe_unread(),
         happened,
         done,
-        has_audit: audited.is_some(),
+        has_audit: false,
     }
 }
 

@@ -7,7 +7,8 @@ use chrono::{DateTime, Utc};
 
 use super::log::reconnect_text;
 use super::status_figures::{Kind, STATUS_FIGURES};
-use crate::diagnosis::{FINDINGS, Facts, Since, Tracker, Verdict, is_server_wide};
+use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::{FINDINGS, Facts, Said, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, WorkerRow};
 use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate};
 
@@ -84,7 +85,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         if let Some(gap) = s.activity.attempts.current().and_then(|attempts| attempts.gap.as_ref()) {
             let _ = writeln!(out, "  finished jobs aren't read: {gap}");
         }
-        list_findings(&mut out, tracker.facts(s), at == 0);
+        list_findings(&mut out, tracker.facts(s), &found, at == 0);
         for row in tracker.problem_rows(s).iter().filter(|row| row.summary.failed.is_some()) {
             let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);
         }
@@ -145,17 +146,22 @@ fn list_clients(out: &mut String, s: &Sample) {
     }
 }
 
-/// Lists all problems and the checks that couldn't run. Server-wide problems are listed under the first queue. Each
+/// Lists what the verdict leaves to say about the problems, and the checks that couldn't run. Server-wide problems are listed under the first queue. Each
 /// "can't check" reason appears once, because all figures of an unreadable table share the same reason.
-fn list_findings(out: &mut String, facts: Facts<'_>, is_first: bool) {
+fn list_findings(out: &mut String, facts: Facts<'_>, verdict: &Diagnosis, is_first: bool) {
     let mut reasons = BTreeSet::new();
+    let mut said = Said::of(&verdict.detail);
     for finding in FINDINGS.iter().filter(|f| is_first || !is_server_wide(f)) {
         let judged = finding.judge(facts);
         let _ = match &judged.verdict {
-            Verdict::Bad if judged.is_pending() => {
-                writeln!(out, "  pending: {}: {}", finding.title_for(&judged), judged.detail)
+            Verdict::Bad => {
+                let title = finding.title_for(&judged).to_string();
+                let line = said.line(&title, ": ", &judged.detail);
+                if finding.name == verdict.name && line == title {
+                    continue;
+                }
+                writeln!(out, "  {} {line}", if judged.is_pending() { "pending:" } else { "!" })
             }
-            Verdict::Bad => writeln!(out, "  ! {}: {}", finding.title_for(&judged), judged.detail),
             Verdict::Unknown(why) if reasons.insert(why.clone()) => {
                 writeln!(out, "  ! can't check {:?}: {why}", finding.title)
             }

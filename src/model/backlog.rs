@@ -118,6 +118,11 @@ pub struct Cause {
 }
 
 impl Cause {
+    /// Whether its jobs have the note that pgwake leaves when a person gives a job up.
+    pub(crate) fn is_given_up(&self) -> bool {
+        self.cause.strip_prefix("GivenUp: ").unwrap_or(&self.cause).starts_with("given up by ")
+    }
+
     pub(crate) fn all_jobs(&self) -> u64 {
         self.jobs + self.retrying
     }

@@ -205,7 +205,7 @@ impl Injection {
                 vec![
                     see(Sign::WorkerGone, format!("pgwake sees that {worker} is dead")),
                     see(Sign::WorkerHolds, format!("it still holds its {jobs}")),
-                    then(Sign::WorkerHoldsNothing, "you release them from the top row, or its leases end"),
+                    then(Sign::WorkerHoldsNothing, "you release them from the top row"),
                     well,
                 ]
             }

@@ -186,6 +186,9 @@ pub enum ActionEvent {
     Preview(Box<Preview>),
     /// Number of jobs that an operation has handled so far.
     Progress(u64),
+    /// A job of a list was changed. Only commands have such lists.
+    #[serde(skip)]
+    JobChanged(super::JobResult),
     /// Progress message of a careful retry (see `JobMatch::careful`).
     Step(String),
     Ended(Ended),

@@ -80,7 +80,7 @@ impl Fault {
             Self::MuteWakeups => "only fallback scans find jobs, so jobs wait longer",
             Self::Burst => "one wake-up, 1000 jobs done",
             Self::PauseProducers => "no new jobs; the workers finish the others and sleep",
-            Self::CrashWorker => "its leases expire, then other workers claim the jobs",
+            Self::CrashWorker => "its jobs are stuck, until r releases them",
             Self::StopWorker => "it finishes its running jobs and leaves no lease",
             Self::KillWorkers => "leases expire; R releases them, w starts a worker here",
             Self::CrashPublisher => "p shows the outbox: its leases expire, the messages go out again",

@@ -13,6 +13,8 @@ pub enum Intent {
     Run(Box<Preview>),
     /// Stop an operation on many jobs after the current batch.
     Stop,
+    /// Count the jobs by type and by cause at once, because an action has changed them.
+    Recount,
     /// Start the dashboard's own worker on these queues.
     StartWorker {
         queues: Vec<String>,

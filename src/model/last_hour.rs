@@ -83,6 +83,9 @@ pub struct Audited {
     pub more: bool,
     /// The id of one of the jobs.
     pub job: String,
+    /// Whether it's from this machine's audit file, and not from the database.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_local: bool,
 }
 
 impl Audited {

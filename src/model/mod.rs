@@ -22,6 +22,7 @@ mod last_jobs;
 mod lease;
 mod lesson;
 mod libpq_keyword;
+mod moment;
 mod operation;
 mod reading;
 mod sample;
@@ -69,6 +70,8 @@ pub use lease::*;
 pub use lesson::*;
 #[doc(hidden)]
 pub use libpq_keyword::*;
+#[doc(hidden)]
+pub use moment::Moment;
 #[doc(hidden)]
 pub use operation::*;
 #[doc(hidden)]

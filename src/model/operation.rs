@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
-use super::{JobState, Session};
+use super::{JobState, Moment, Session};
 
 text_enum! {
     word:
@@ -43,6 +43,16 @@ impl JobAction {
         state.is_some_and(|state| self.states().contains(&state))
     }
 
+    /// Whether the action applies to a job that a person names. Only so can a running job be given up.
+    pub(crate) fn applies_by_id(self, state: Option<JobState>) -> bool {
+        self.applies_to(state) || self == Self::GiveUp && state == Some(JobState::Running)
+    }
+
+    /// Its name on the command line.
+    pub(crate) fn command(self) -> String {
+        self.word().replace(' ', "-")
+    }
+
     /// Whether the action sends a wake-up, if the queue has a channel.
     pub fn wakes(self) -> bool {
         self != Self::GiveUp
@@ -50,18 +60,17 @@ impl JobAction {
 
     /// Explains why the action doesn't apply to jobs in this state. `None` if it does.
     pub fn refusal(self, state: Option<JobState>) -> Option<String> {
-        if self.applies_to(state) {
+        if self.applies_by_id(state) {
             return None;
         }
         let only = match self {
             Self::Release => "only a running job has a lease to release",
             Self::Retry => "only a failed job can be retried",
-            Self::GiveUp => "only a ready or a scheduled job can be given up",
+            Self::GiveUp => "only a job that waits or runs can be given up",
             Self::RunNow => "only a scheduled job can be made due now",
         };
         let is = state.map_or("in a state that the profile doesn't know", JobState::word);
         let first = match (self, state) {
-            (Self::GiveUp, Some(JobState::Running)) => ": release its lease first",
             (Self::RunNow, Some(JobState::Blocked)) => ": it waits for something other than time",
             _ => "",
         };
@@ -111,6 +120,18 @@ pub enum Which {
     Job(String),
     /// All jobs that match the filter and that the action applies to.
     All(JobMatch),
+    /// The jobs in [`JobMatch::ids`], each with a result of its own. Of the other fields, only `live` and the times at
+    /// which jobs were added apply.
+    Listed(JobMatch),
+}
+
+impl Which {
+    pub(crate) fn filter(&self) -> Option<&JobMatch> {
+        match self {
+            Self::Job(_) => None,
+            Self::All(only) | Self::Listed(only) => Some(only),
+        }
+    }
 }
 
 /// Filter for a bulk action. An empty filter matches all jobs.
@@ -138,6 +159,41 @@ pub struct JobMatch {
     /// Only the jobs with these ids.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ids: Option<Vec<String>>,
+    /// Only jobs that were added at this time or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub added_since: Option<Moment>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub added_before: Option<Moment>,
+    /// Only jobs that [`super::JobQuery::search`] finds for this text. Left out of recordings, as payloads are.
+    #[serde(skip)]
+    pub search: Option<String>,
+}
+
+impl JobMatch {
+    pub(crate) fn goes_by_time_added(&self) -> bool {
+        self.added_since.is_some() || self.added_before.is_some()
+    }
+}
+
+/// A job of [`Which::Listed`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedJob {
+    /// As the person gave it.
+    pub id: String,
+    /// As [`Preview::target`] would be for this job alone.
+    pub target: String,
+    /// The holder of a running job, and when its lease ends.
+    pub worker: Option<String>,
+    /// The row to change, or why the job is left alone.
+    pub row: Result<ShownJob, String>,
+}
+
+/// How an action ended for a job of [`Which::Listed`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JobResult {
+    pub id: String,
+    pub ok: bool,
+    pub text: String,
 }
 
 /// The row version of a job that was shown to the user: its ctid (`place`) and the transaction that wrote it. Any
@@ -179,6 +235,14 @@ pub struct Preview {
     /// Those of the warnings that say how the result differs from the application's rows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<String>,
+    /// The same action as a command. Empty if there's none.
+    #[serde(skip)]
+    pub command: String,
+    /// Whether it takes jobs from a worker that may be alive.
+    #[serde(skip)]
+    pub takes_live_jobs: bool,
+    #[serde(skip)]
+    pub listed: Vec<ListedJob>,
 }
 
 impl Preview {
@@ -196,7 +260,16 @@ impl Preview {
             jobs: Vec::new(),
             left_out: None,
             differences: Vec::new(),
+            command: String::new(),
+            takes_live_jobs: false,
+            listed: Vec::new(),
         }
+    }
+
+    /// Whether `typed` is the text that confirms it. A number may have the commas that pgwake prints.
+    pub(crate) fn is_confirmed_by(&self, typed: &str) -> bool {
+        let Some((_, wanted)) = &self.typed_confirmation else { return true };
+        typed == wanted || wanted.parse::<u64>().is_ok() && typed.replace(',', "") == *wanted
     }
 
     /// Whether the user can stop the operation while it runs.
@@ -207,7 +280,7 @@ impl Preview {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Ended {
     /// Empty if the operation targeted a session.
     pub queue: String,
@@ -217,4 +290,19 @@ pub struct Ended {
     pub ok: bool,
     /// Such as `39 jobs released, job 7 skipped: 23505 duplicate key`.
     pub text: String,
+    /// The command that takes the operation back.
+    #[serde(skip)]
+    pub undo: Option<String>,
+    /// For [`Which::Listed`]: the jobs, without those that a stop or an error left untried.
+    #[serde(skip)]
+    pub each: Vec<JobResult>,
+}
+
+impl Ended {
+    pub(crate) fn text_with_undo(&self) -> String {
+        match &self.undo {
+            Some(undo) => format!("{}; to undo this: {undo}", self.text),
+            None => self.text.clone(),
+        }
+    }
 }

@@ -1,17 +1,22 @@
 //! Changes many jobs in batches, and summarizes the outcome.
 
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
 use super::Stopper;
 use crate::model::{ActionEvent, Event, JobAction, ShownJob, Sink};
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::{Change, Exceptions, Queue, by_case};
+use crate::queue::{Change, Exceptions, Fate, Queue, by_case};
 use crate::text::{count, counted};
 
 /// Number of jobs changed per transaction. Each batch sends one wake-up.
 const BATCH: usize = 100;
+/// A list of ids starts with one job, so that the first results come at once. A batch this quick doubles the next one.
+const QUICK: Duration = Duration::from_millis(250);
 /// Maximum number of jobs or workers that a message lists by name.
 pub(super) const NAMED: usize = 3;
 
-/// Changes jobs in batches. Checks `stopper` before each batch.
+/// Changes jobs in batches. Checks `stopper` before each batch, and calls `after_batch` with its jobs.
 pub(super) async fn change_all(
     session: &Session,
     queue: &Queue,
@@ -19,20 +24,27 @@ pub(super) async fn change_all(
     jobs: &[ShownJob],
     stopper: &Stopper,
     sink: &dyn Sink,
+    mut after_batch: impl FnMut(&[ShownJob], &Tally),
 ) -> Tally {
     let mut tally = Tally::default();
-    let mut left: Vec<&[ShownJob]> =
-        by_case(change.action, jobs).flat_map(|run| run.chunks(BATCH)).collect();
+    let mut size = if change.many { BATCH } else { 1 };
+    let mut left: Vec<&[ShownJob]> = by_case(change.action, jobs).collect();
     left.reverse();
-    while let Some(jobs) = left.pop() {
+    while let Some(run) = left.pop() {
+        let (jobs, later) = run.split_at(size.min(run.len()));
+        left.extend((!later.is_empty()).then_some(later));
+        let began = Instant::now();
         if stopper.is_stopped() {
             tally.stopped = true;
             break;
         }
         match queue.change_batch(session, change, jobs).await {
-            Ok((changed, exceptions)) => {
-                let has_ready_jobs = changed.jobs > exceptions.outcomes.values().sum();
-                tally.exceptions.add(exceptions);
+            Ok((changed, found)) => {
+                let has_ready_jobs = found.iter().any(|job| job.fate == Fate::Changed { outcome: None });
+                for job in found {
+                    tally.exceptions.count(&job.fate);
+                    tally.fates.insert(job.version, job.fate);
+                }
                 tally.done += changed.jobs;
                 tally.refused += changed.found.saturating_sub(changed.jobs);
                 if has_ready_jobs && (changed.wakeups > 0 || !change.wake) {
@@ -64,7 +76,11 @@ pub(super) async fn change_all(
                 }
             }
         }
+        if began.elapsed() < QUICK {
+            size = BATCH.min(size * 2);
+        }
         tally.handled += jobs.len() as u64;
+        after_batch(jobs, &tally);
         sink.emit(Event::Action(ActionEvent::Progress(tally.handled)));
     }
     tally
@@ -90,6 +106,8 @@ pub(super) struct Tally {
     pub(super) refused: u64,
     /// Reasons for some of the `refused` jobs, and outcomes of some of the `done` ones.
     pub(super) exceptions: Exceptions,
+    /// By version, for the jobs that were still as shown and not locked.
+    pub(super) fates: HashMap<String, Fate>,
     /// Jobs that the server refused to change, with the reason.
     pub(super) failed: Vec<(String, String)>,
     /// Whether a wake-up was sent. `None`: none was needed.
@@ -100,6 +118,21 @@ pub(super) struct Tally {
 }
 
 impl Tally {
+    pub(super) fn has_changed(&self, version: &str) -> bool {
+        matches!(self.fates.get(version), Some(Fate::Changed { .. }))
+    }
+
+    /// What to add to a result about the wake-up.
+    pub(super) fn wake_up_text(&self) -> &'static str {
+        match self.woke {
+            Some(true) => "; a wake-up was sent",
+            Some(false) => {
+                "; no wake-up was sent, because the notification queue is full: a fallback scan finds them"
+            }
+            None => "",
+        }
+    }
+
     /// A summary such as `39 jobs released, job 7 skipped: 23505 duplicate key`.
     pub(super) fn text(&self, action: JobAction, of: u64) -> String {
         let failed = self.failed.len() as u64;

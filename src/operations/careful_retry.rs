@@ -46,6 +46,12 @@ struct Progress {
     history: HistoryWatch,
 }
 
+pub(super) struct Retried {
+    pub ok: bool,
+    pub text: String,
+    pub jobs: u64,
+}
+
 pub(super) async fn retry(
     session: &Session,
     queue: &Queue,
@@ -53,7 +59,7 @@ pub(super) async fn retry(
     jobs: &[ShownJob],
     stopper: &Stopper,
     sink: &dyn Sink,
-) -> (bool, String) {
+) -> Retried {
     let mut progress = Progress { of: jobs.len() as u64, ..Progress::default() };
     let (mut rest, mut size) = (jobs, FIRST);
     while !rest.is_empty() && progress.stopped.is_none() {
@@ -63,7 +69,8 @@ pub(super) async fn retry(
             progress.stopped = Some(format!("stopped by an error: {}", e.details()));
         }
     }
-    (progress.stopped.is_none() && progress.failed + progress.skipped == 0, progress.text())
+    let ok = progress.stopped.is_none() && progress.failed + progress.skipped == 0;
+    Retried { ok, text: progress.text(), jobs: progress.tried - progress.skipped }
 }
 
 impl Progress {
@@ -81,7 +88,7 @@ impl Progress {
             return Ok(());
         }
         let retriable = queue.outcomes(session, batch).await?.failed;
-        let tally = change_all(session, queue, change, batch, stopper, sink).await;
+        let tally = change_all(session, queue, change, batch, stopper, sink, |_, _| ()).await;
         self.tried += tally.handled;
         self.skipped += tally.handled.saturating_sub(tally.done);
         self.waiting = tally.done;

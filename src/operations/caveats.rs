@@ -1,19 +1,20 @@
 //! The warnings in the preview of an action on jobs: what pgwake can't promise, and which jobs the action treats differently.
 
-use crate::model::{JobAction, JobMatch, Preview, ShownJob, Which};
+use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
-use crate::queue::Queue;
 use crate::queue::profile::{ActionCase, Compared};
+use crate::queue::{Exceptions, Queue, Spared};
 use crate::text::{clean, counted};
 
 /// Number of jobs that a preview checks against the rules of the profile. The action itself checks every job.
 const FORESEEN: usize = 1_000;
-/// Cap for counting the cancelled jobs that a retry leaves alone.
+/// Cap for counting the jobs that an action leaves alone.
 const MOST_COUNTED: i64 = 10_000;
 
 /// A warning if the result of the job's previous worker may still arrive and count.
-pub(super) fn late_result(queue: &Queue, action: JobAction) -> Option<String> {
-    if !matches!(action, JobAction::Release | JobAction::Retry) {
+pub(super) fn late_result(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -> Option<String> {
+    let has_running = jobs.iter().any(|job| job.state == Some(JobState::Running));
+    if !matches!(action, JobAction::Release | JobAction::Retry) && !has_running {
         return None;
     }
     let profile = queue.profile();
@@ -23,7 +24,7 @@ pub(super) fn late_result(queue: &Queue, action: JobAction) -> Option<String> {
 
 /// Says that the leases to be released may only seem expired. Those that the user has confirmed as live need no note.
 pub(super) fn lease_assumption(queue: &Queue, action: JobAction, preview: &Preview) -> Option<String> {
-    let goes_by_expiry = action == JobAction::Release && preview.typed_confirmation.is_none();
+    let goes_by_expiry = action == JobAction::Release && !preview.takes_live_jobs;
     if goes_by_expiry { queue.profile().lease_assumption() } else { None }
 }
 
@@ -48,17 +49,23 @@ pub(super) async fn add_exceptions(
     action: JobAction,
     which: &Which,
 ) -> Result<(), Error> {
+    if !queue.has_rules(action) {
+        return Ok(());
+    }
     let first = &preview.jobs[..preview.jobs.len().min(FORESEEN)];
     let at_least = if first.len() < preview.jobs.len() { "at least " } else { "" };
-    let found = queue.foresee(session, action, first).await?;
-    let jobs = |n: u64| match which {
-        Which::Job(_) => "this job".to_owned(),
-        Which::All(_) => format!("{at_least}{}", counted(n, "job")),
-    };
+    let mut found = Exceptions::default();
+    for foreseen in queue.foresee(session, action, first).await? {
+        found.count(&foreseen.job.fate);
+    }
+    let is_one = matches!(which, Which::Job(_));
+    let jobs =
+        |n: u64| if is_one { "this job".to_owned() } else { format!("{at_least}{}", counted(n, "job")) };
     for (why, n) in found.skipped {
-        match which {
-            Which::Job(_) => preview.refusal = Some(format!("left alone: {why}")),
-            Which::All(_) => preview.warnings.push(format!("This leaves {} alone: {why}.", jobs(n))),
+        if is_one {
+            preview.refusal = Some(format!("left alone: {why}"));
+        } else {
+            preview.warnings.push(format!("This leaves {} alone: {why}.", jobs(n)));
         }
     }
     for (says, n) in found.outcomes {
@@ -67,7 +74,7 @@ pub(super) async fn add_exceptions(
     Ok(())
 }
 
-/// Describes the matching jobs that a bulk retry leaves out because somebody stopped them on purpose.
+/// Describes the matching jobs that an action leaves out: because they run, or because somebody stopped them on purpose.
 pub(super) async fn left_out(
     session: &Session,
     queue: &Queue,
@@ -75,6 +82,14 @@ pub(super) async fn left_out(
     only: &JobMatch,
 ) -> Result<Option<String>, Error> {
     const HOW: &str = "to include them, retry them by id, or add --cancelled to pgwake job retry";
+    let find = async |kind: Spared| {
+        let found = queue.spared(session, kind, only, MOST_COUNTED).await?;
+        Ok((found.jobs.len() as u64, found.more))
+    };
+    if action == JobAction::GiveUp {
+        let running = describe(find(Spared::Running).await, "running job")?;
+        return Ok(running.map(|jobs| format!("{jobs} left alone")));
+    }
     if action != JobAction::Retry {
         return Ok(None);
     }
@@ -82,18 +97,18 @@ pub(super) async fn left_out(
     let refusal = queue.case(ActionCase::RetryCancelled).refusal().map(|why| clean(&why));
     let mut parts = Vec::new();
     if !is_included || refusal.is_some() {
-        let found = queue.count_cancelled(session, only, MOST_COUNTED).await;
+        let found = find(Spared::Cancelled).await;
         let advice = refusal.as_deref().unwrap_or(HOW);
         parts.extend(describe(found, "cancelled job")?.map(|jobs| format!("{jobs} left alone: {advice}")));
     }
     if !is_included {
-        let found = queue.count_given_up(session, only, MOST_COUNTED).await;
+        let found = find(Spared::GivenUp).await;
         parts.extend(describe(found, "given-up job")?.map(|jobs| format!("{jobs} left alone: {HOW}")));
     }
     Ok((!parts.is_empty()).then(|| parts.join("; ")))
 }
 
-/// Such as `2 cancelled jobs`. `None` if there are none. A count that fails doesn't keep the other jobs from being retried.
+/// Such as `2 cancelled jobs`. `None` if there are none. A count that fails doesn't keep the other jobs from being changed.
 fn describe(found: Result<(u64, bool), Error>, noun: &str) -> Result<Option<String>, Error> {
     Ok(match found {
         Err(e) if e.is_session_lost() => return Err(e),

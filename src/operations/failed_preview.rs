@@ -15,7 +15,7 @@ pub(crate) fn failed_preview(operation: &Operation, error: &QueueError) -> Previ
 
 fn explain_timeout(operation: &Operation, error: &QueueError) -> Option<String> {
     let QueueError::Pg(error) = error else { return None };
-    let is_on_many = matches!(operation, Operation::Jobs { which: Which::All(_), .. });
+    let is_on_many = matches!(operation, Operation::Jobs { which: Which::All(_) | Which::Listed(_), .. });
     let (why, advice) = match error.trouble() {
         Trouble::Locked => ("another session has locked the table", "try again when that lock is gone"),
         Trouble::TimedOut if is_on_many => ("the preview took too long", "try again, or choose fewer jobs"),

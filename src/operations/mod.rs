@@ -5,11 +5,18 @@ mod audit;
 mod batches;
 mod careful_retry;
 mod caveats;
+mod command;
+mod examples;
 mod failed_preview;
 mod jobs;
+mod listed;
+mod matching;
+mod one_job;
 mod pauses;
 mod sessions;
+mod undo;
 
+use std::collections::HashMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,9 +30,15 @@ use crate::postgres::{Conninfo, Error, Fields, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
 use crate::text::clean;
+pub(crate) use audit::LocalAudit;
+use audit::{ChangedJobs, Line};
 pub use audit::{audit_path, operator_name, write_audit};
+pub(crate) use command::parse_moment;
 pub(crate) use failed_preview::failed_preview;
+use jobs::JobsChanged;
+pub(crate) use one_job::add_live;
 pub use sessions::preview_end;
+pub(crate) use undo::{parse_ids, plain_id};
 
 /// Stops an operation on many jobs after the current batch.
 #[derive(Clone, Debug, Default)]
@@ -57,6 +70,9 @@ impl Stopper {
 
 const RECONNECT_PAUSE: Duration = Duration::from_secs(5);
 
+/// For the name of a queue, the options with which a command reaches it. Each begins with a space.
+type QueueOptions = Box<dyn Fn(&str) -> String + Send + Sync>;
+
 /// Runs the actions, on a session that stays open.
 pub struct Operator {
     conninfo: Conninfo,
@@ -68,6 +84,7 @@ pub struct Operator {
     sink: Arc<dyn Sink>,
     stopper: Stopper,
     slots: Slots,
+    options: QueueOptions,
     /// The session, and its queues once they're needed.
     open: Option<(Session, Option<Vec<Queue>>)>,
 }
@@ -91,6 +108,7 @@ impl Operator {
             sink,
             stopper: Stopper::default(),
             slots: Slots::default(),
+            options: Box::new(|_| String::new()),
             open: None,
         }
     }
@@ -98,6 +116,11 @@ impl Operator {
     /// Uses a connection of `slots` if no other is free.
     pub(crate) fn sharing(self, slots: Slots) -> Self {
         Self { slots, ..self }
+    }
+
+    /// Gives the commands in previews and results the options that reach a queue.
+    pub(crate) fn suggesting(self, options: impl Fn(&str) -> String + Send + Sync + 'static) -> Self {
+        Self { options: Box::new(options), ..self }
     }
 
     pub(crate) fn set_profiles(&mut self, profiles: Vec<Profile>) {
@@ -126,7 +149,7 @@ impl Operator {
         preview
     }
 
-    /// Runs a confirmed operation. Writes one line to the audit file, even if the server didn't respond.
+    /// Runs a confirmed operation. Writes it to the audit file, even if the server didn't respond.
     pub async fn run(&mut self, preview: &Preview) -> Result<Ended, QueueError> {
         let (queue, how) = match &preview.operation {
             Operation::Jobs { queue, action, .. } => (queue.as_str(), action.word()),
@@ -134,18 +157,69 @@ impl Operator {
             Operation::Pause { queue, on, .. } => (queue.as_str(), if *on { "pause" } else { "resume" }),
             Operation::End { how, .. } => ("", how.word()),
         };
-        let ended = match &preview.operation {
-            Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
-            Operation::Wake { queue } => self.wake(queue).await,
-            Operation::Pause { queue, job_type, on } => self.pause(queue, job_type, *on).await,
-            Operation::End { how, session, .. } => self.end_session(*how, session).await,
+        let plain = |(ok, text): (bool, String)| JobsChanged {
+            ended: Ended { ok, text, ..Ended::default() },
+            jobs: 0,
+            is_audited: false,
         };
-        let outcome = ended.as_ref().map_or_else(ToString::to_string, |(_, text)| text.clone());
-        let worker = preview.facts.iter().find(|(name, _)| name == "worker");
-        let worker = worker.map_or_else(String::new, |(_, worker)| format!(", held by {worker}"));
-        self.write_audit(queue, how, &format!("{}{worker}", preview.target), &outcome);
-        let (ok, text) = ended?;
-        Ok(Ended { queue: queue.to_owned(), target: preview.target.clone(), ok, text })
+        let changed = match &preview.operation {
+            Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
+            Operation::Wake { queue } => self.wake(queue).await.map(plain),
+            Operation::Pause { queue, job_type, on } => self.pause(queue, job_type, *on).await.map(plain),
+            Operation::End { how, session, .. } => self.end_session(*how, session).await.map(plain),
+        };
+        self.write_audit(&self.audit_lines(
+            Line::new(&self.conninfo.address(), queue, how),
+            preview,
+            &changed,
+        ));
+        Ok(Ended { queue: queue.to_owned(), target: preview.target.clone(), ..changed?.ended })
+    }
+
+    /// One line for the operation, or one for each job of a list that was tried.
+    fn audit_lines(
+        &self,
+        mut line: Line,
+        preview: &Preview,
+        changed: &Result<JobsChanged, QueueError>,
+    ) -> Vec<Line> {
+        let held = |target: &str, worker: Option<&String>| match worker {
+            Some(worker) => format!("{target}, held by {worker}"),
+            None => target.to_owned(),
+        };
+        let worker = preview.facts.iter().find(|(name, _)| name == "worker").map(|(_, worker)| worker);
+        line.what = held(&preview.target, worker);
+        let changed = match changed {
+            Ok(changed) => changed,
+            Err(e) => {
+                line.outcome = e.to_string();
+                return vec![line];
+            }
+        };
+        let note = |jobs: u64, job: &str| {
+            let is_news = jobs > 0 && !changed.is_audited;
+            is_news.then(|| ChangedJobs { jobs, job: job.to_owned(), reason: self.reason.clone() })
+        };
+        line.outcome.clone_from(&changed.ended.text);
+        if preview.listed.is_empty() {
+            line.changed = note(changed.jobs, preview.jobs.first().map_or("", |job| &job.id));
+            return vec![line];
+        }
+        let results: HashMap<&String, _> =
+            changed.ended.each.iter().map(|result| (&result.id, result)).collect();
+        let mut lines = Vec::new();
+        for job in preview.listed.iter().filter(|job| job.row.is_ok()) {
+            let Some(result) = results.get(&job.id) else { continue };
+            let mut own = line.clone();
+            (own.what, own.outcome) = (held(&job.target, job.worker.as_ref()), result.text.clone());
+            own.changed = note(u64::from(result.ok), &job.id);
+            lines.push(own);
+        }
+        // It says why the others weren't tried.
+        if lines.len() < preview.jobs.len() {
+            lines.push(line);
+        }
+        lines
     }
 
     async fn preview_wake(&mut self, name: &str) -> Result<Preview, QueueError> {
@@ -207,9 +281,9 @@ impl Operator {
         Ok(&self.open.insert(open).0)
     }
 
-    fn write_audit(&self, queue: &str, how: &str, what: &str, outcome: &str) {
+    fn write_audit(&self, lines: &[Line]) {
         let Some(path) = &self.audit else { return };
-        if let Err(e) = write_audit(path, &self.conninfo.address(), queue, how, what, outcome) {
+        if let Err(e) = audit::write_lines(path, lines) {
             let text = format!("can't write the audit file {}: {e}", path.display());
             self.sink.emit(Event::Note(Note { warn: true, text: crate::text::clean(&text) }));
         }

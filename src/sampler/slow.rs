@@ -135,6 +135,7 @@ impl SlowSampler {
                 biased;
                 () = wait_for_stop(&mut stop) => return,
                 ask = asks.recv(), if asking => match ask {
+                    Some(Intent::Recount) => (next, full_at) = (Instant::now(), Instant::now()),
                     Some(intent) => {
                         if let Some(event) = self.answer(&intent).await {
                             sink.emit(event);
@@ -577,6 +578,16 @@ async fn read_queue(
         blocked,
         ..others
     };
+    // The causes stand below the total of failed jobs, so they follow it as long as that's cheap.
+    if !is_full
+        && let Some((failed, causes)) = backlog.failed.current().zip(backlog.causes.current())
+        && !failed.more
+        && failed.seen <= MAX_FAILED.unsigned_abs()
+        && failed.seen != causes.seen
+    {
+        let causes = Box::pin(census.causes(subject(JobState::Failed), MAX_FAILED)).await;
+        backlog.causes = reading(causes, now).or_last(&backlog.causes);
+    }
     if clock.in_recovery {
         standby::clear_unknown_in_backlog(&mut backlog);
     }

@@ -25,6 +25,7 @@ pub use ident::{
     channel_problem, printable_sql, qualified, quote_conninfo, quote_ident, quote_literal, quote_shell,
 };
 pub use secret::{holds_secret, without_secrets};
+pub(crate) use statement::replace_first_parameter;
 pub use statement::without_literals;
 pub(crate) use time::parse_long_time;
 pub use time::{keep_text, parse_keep, parse_time, time_text};

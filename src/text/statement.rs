@@ -1,4 +1,4 @@
-//! Hides the data in SQL statements of other sessions.
+//! Splits SQL into tokens, to hide the data in statements of other sessions and to find parameters.
 
 const HIDDEN: &str = "'…'";
 
@@ -12,6 +12,29 @@ pub fn without_literals(sql: &str) -> String {
         if shown != HIDDEN || !out.ends_with(HIDDEN) {
             out.push_str(shown);
         }
+    }
+    out
+}
+
+/// Replaces `$1` by an expression, but not inside a name, a literal or a comment.
+pub(crate) fn replace_first_parameter(sql: &str, expression: &str) -> String {
+    let mut out = String::with_capacity(sql.len());
+    let (mut token, mut rest) = ("", sql);
+    while !rest.is_empty() {
+        if let Some(after) = rest.strip_prefix("$1")
+            && !after.starts_with(|c: char| c.is_ascii_digit())
+        {
+            out += expression;
+            (token, rest) = ("", after);
+            continue;
+        }
+        let after = match rest.strip_prefix('\'') {
+            // In our own sessions, a backslash escapes only after E.
+            Some(inside) => after_quote(inside, '\'', matches!(token, "e" | "E")).unwrap_or_default(),
+            None => next_token(rest, false).1,
+        };
+        (token, rest) = rest.split_at(rest.len() - after.len());
+        out += token;
     }
     out
 }

@@ -8,7 +8,7 @@ use super::state::lists::List;
 use super::state::{Msg, Screen, WorkerSetup, can_work_here, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
-use crate::config::keys::{Action, Binding};
+use crate::config::keys::{Action, Binding, Key};
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
 
@@ -69,21 +69,22 @@ fn is_refused(sample: &Sample, action: Action) -> bool {
     match action {
         Action::Job(action) => ways.refused.contains(&action),
         Action::ReleaseExpired => ways.lacks_lease_ends || ways.refused.contains(&JobAction::Release),
-        Action::RetryAll => ways.refused.contains(&JobAction::Retry),
         Action::Pause => {
             ways.refuses_pause
                 && sample.pauses.value().into_iter().flatten().all(|pause| pause.is_read_only)
         }
         Action::Wake => ways.refuses_wake_up,
-        _ => false,
+        _ => action.on_whole_list().is_some_and(|action| ways.refused.contains(&action)),
     }
 }
 
 /// Whether the key works on this screen, with the row that is selected.
 pub(super) fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
     is_allowed(ui, binding)
-        && ui.app.offers(binding.scope)
-        && !matches!(binding.action, Action::Job(action) if !start_operation::fits_selected(ui.app, action))
+        && match binding.action {
+            Action::Job(action) => start_operation::fits_selected(ui.app, action),
+            _ => ui.app.offers(binding.scope),
+        }
 }
 
 pub(super) fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
@@ -118,7 +119,15 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         Action::Table => false,
         Action::Worker => app.live().worker.is_on() || can_start_worker(ui),
         // The session of a problem's row is idle.
-        Action::CancelQuery => app.list() != List::Problems,
+        Action::CancelQuery => app.list() == List::Sessions,
+        // The top row shows these keys.
+        Action::Job(action) if app.goes_to_top_problem(action) => false,
+        Action::Terminate => matches!(app.list(), List::Sessions | List::Problems),
+        Action::GiveUpAll | Action::RunAllNow => {
+            let action = binding.action.on_whole_list();
+            app.jobs().iter().any(|job| action.is_some_and(|action| action.applies_to(job.state)))
+        }
+        Action::ReleaseExpired if app.list() == List::Jobs => false,
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),
         Action::ReleaseExpired => {
@@ -129,6 +138,11 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
     };
     let is_useful = is_useful && app.sample().is_none_or(|sample| !is_refused(sample, binding.action));
     !binding.short.is_empty() && !binding.keys.is_empty() && is_useful && is_here(ui, binding)
+}
+
+/// A key in front of a word. A digit gets brackets, or it would read as a count.
+pub(super) fn key_label(key: &Key) -> String {
+    if matches!(key, Key::Char('0'..='9')) { format!("[{key}]") } else { key.to_string() }
 }
 
 fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
@@ -142,6 +156,8 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
             ("retry in batches", binding.rank)
         }
         Action::Job(JobAction::Retry) if ui.app.list() == List::Types => ("retry failed", 6),
+        Action::Job(JobAction::GiveUp) if ui.app.list() != List::Jobs => (binding.short, 3),
+        Action::Job(JobAction::RunNow) if ui.app.list() != List::Jobs => (binding.short, 7),
         Action::Job(JobAction::Release) if ui.app.list() == List::Workers => {
             ("release its jobs", binding.rank)
         }
@@ -156,7 +172,7 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         Action::Pause if ui.app.selected_pause().is_some() => ("resume", binding.rank),
         _ => (binding.short, binding.rank),
     };
-    let keys = binding.keys.first().map(ToString::to_string).unwrap_or_default();
+    let keys = binding.keys.first().map(key_label).unwrap_or_default();
     Hint { binding, keys, word, rank }
 }
 
@@ -199,6 +215,12 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         let why = shorten(&why, usize::from(area.width / 3));
         ui.piece(format!("read only: {why}  "), Role::Warn)
     });
-    let pieces = std::iter::once(ui.piece(" ", Role::Text)).chain(why).collect();
+    let mut pieces: Vec<Piece> = std::iter::once(ui.piece(" ", Role::Text)).chain(why).collect();
+    if let Some(progress) = ui.app.long_action_text() {
+        let stop = key_hints(ui, &[(&ui.app.keys().key_text(Action::StopAction), "stop")]);
+        let room = usize::from(area.width).saturating_sub(paint::pieces_width(&stop) + 5);
+        pieces = vec![ui.piece(format!(" ▶ {}  ", shorten(&progress, room)), Role::Accent)];
+        pieces.extend(stop);
+    }
     draw_hints(ui, buf, area, pieces, hints);
 }

@@ -297,7 +297,7 @@ async fn retry_give_up_and_run_now_have_the_same_safeguards_as_the_dashboard() {
     }
     fails(&with(&["retry", "4", "--yes"]), 1, &["job 4: only a failed job can be retried", "ready"]);
     fails(&with(&["run-now", "4", "--dry-run"]), 1, &["job 4: only a scheduled job", "ready"]);
-    fails(&with(&["give-up", "5", "--yes"]), 1, &["job 5:", "running", "release its lease first"]);
+    fails(&with(&["give-up", "5", "--yes"]), 1, &["job 5:", "doesn't stop the job", "--live"]);
     fails(&with(&["give-up", "1", "--yes"]), 1, &["job 1:", "this one is failed"]);
     let all = "select string_agg(id || status || attempts || max_attempts || run_at::text, ' ' order by id) from pgwake.jobs";
     let state = async || client.query_one(all, &[]).await.unwrap().get::<_, String>(0);

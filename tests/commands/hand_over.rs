@@ -93,10 +93,20 @@ async fn the_report_has_verdict_figures_and_actions_but_no_payload_or_secret() {
 }
 
 #[tokio::test]
+async fn jobs_that_a_command_gave_up_are_in_the_report_without_audit_tables() {
+    let db = crate::support::library::database_of("oban").await;
+    let pgwake = |args: &[&str]| crate::program::run(&[args, &["-d", db.conninfo()]].concat(), &[], "");
+    pgwake(&["job", "give-up", "1", "2", "--yes", "--reason", "a flood"]);
+    let report = pgwake(&["status", "--markdown"]).out;
+    let done = report.split_once("**What was done**").unwrap().1;
+    assert!(done.contains("2 jobs") && done.contains("a flood"), "{report}");
+}
+
+#[tokio::test]
 async fn a_report_on_somebody_elses_table_creates_nothing() {
     let own = Own::new(MAILS).await;
     let report = own.ok(&["status", "--markdown"]);
-    assert!(report.contains("ready 7,") && report.contains("aren't on record here"), "{report}");
+    assert!(report.contains("ready 7,") && report.contains("isn't on record here"), "{report}");
     assert_eq!(own.text("select count(*) from pg_namespace where nspname = 'pgwake'").await, "0");
 }
 

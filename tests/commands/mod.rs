@@ -25,6 +25,7 @@ mod hand_over;
 mod inputs;
 mod job;
 mod job_log;
+mod job_sets;
 mod large_rows;
 mod levels;
 mod library_pauses;

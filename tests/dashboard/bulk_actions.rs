@@ -13,7 +13,7 @@ use crate::support::{DEADLINE, Db, wait_until};
 const SIZE: (u16, u16) = (160, 36);
 const JOBS: u64 = 20_000;
 const CTRL_C: &str = "\u{3}";
-const ESC: &str = "\x1b";
+const CTRL_X: &str = "\u{18}";
 
 struct Scene {
     db: Db,
@@ -116,10 +116,8 @@ async fn a_fleet_reports_the_action_of_a_dashboard_that_was_left() {
     screen.wait_for("shop / jobs");
     screen.press("\r");
     scene.release_in(&mut screen).await;
-    screen.press(ESC);
-    screen.wait("the stop", |text| text.contains("stopp"));
-    screen.press(ESC);
-    screen.wait("no popup", |text| !text.contains("Release expired leases"));
+    screen.press(CTRL_X);
+    screen.wait_for("stopping after this batch");
     screen.press("0");
     screen.wait_for("pgwake fleet");
     screen.press("q");

@@ -261,7 +261,7 @@ async fn the_jobs_of_a_cause_are_retried_carefully_from_the_screen() {
     screen.press("f");
     screen.wait("the largest cause first", |t| {
         t.lines().any(|l| {
-            l.contains("▶") && l.contains("30 HTTP 500 for order *") && l.contains("still growing")
+            l.contains("▶") && l.contains("30  HTTP 500 for order *") && l.contains("still growing")
         })
     });
     screen.press("a");

@@ -61,6 +61,7 @@ fn program() {
                         target: "a wake-up".into(),
                         ok: true,
                         text: "wake-up sent on pgwake_work".into(),
+                        ..Ended::default()
                     };
                     other_half.emit(Event::Action(ActionEvent::Ended(ended)));
                 }

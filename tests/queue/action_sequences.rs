@@ -170,7 +170,10 @@ impl Scene {
     async fn act_on_one(&mut self, action: JobAction, id: usize) {
         self.steps.push(format!("{action:?} job {id}"));
         let seen = shown(&self.session, &self.queue, &id.to_string()).await;
-        let next = self.jobs[id].after(action, true);
+        let next = match (action, self.jobs[id]) {
+            (JobAction::GiveUp, Model::Running) => Some(Model::Stopped),
+            (_, job) => job.after(action, true),
+        };
         assert_eq!(
             act(&self.session, &self.queue, action, &seen).await,
             next.is_some(),

@@ -304,7 +304,7 @@ async fn solid_queue_jobs_are_found_counted_and_changed() {
         over: "delete from solid_queue_processes where id = 2",
         released: ["states = 'ready'", "states = 'ready'"],
         retried: Ok("states = 'ready'"),
-        given_up: Err("discards by deleting"),
+        given_up: Ok("states = 'failed'"),
         made_due: Ok("states = 'scheduled'"),
     })
     .await;
@@ -350,7 +350,8 @@ async fn pgmq_messages_are_found_counted_and_changed() {
     kept(Kept {
         library: "pgmq",
         queue: "pgmq:orders",
-        table: "pgmq.q_orders",
+        table: "(select msg_id, vt, read_ct, 'queue' as place from pgmq.q_orders
+                 union all select msg_id, vt, read_ct, 'archive' from pgmq.a_orders)",
         id: number,
         at: |n| format!("t.msg_id = {n}"),
         // A message becomes ready when its visibility timeout ends, so there are no expired leases.
@@ -362,7 +363,7 @@ async fn pgmq_messages_are_found_counted_and_changed() {
         over: "",
         released: ["vt <= now() and read_ct = 1", "vt <= now() and read_ct = 3"],
         retried: Err("no failed state"),
-        given_up: Err("no failed state"),
+        given_up: Ok("place = 'archive'"),
         made_due: Ok("vt <= now() and read_ct = 0"),
     })
     .await;

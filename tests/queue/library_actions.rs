@@ -14,23 +14,23 @@ use crate::support::queue::{ask, run};
 use crate::support::{DEADLINE, Db};
 
 /// A database with a library's fixture.
-struct Fixture {
-    db: Db,
-    client: Client,
+pub(super) struct Fixture {
+    pub(super) db: Db,
+    pub(super) client: Client,
     table: &'static str,
 }
 
 impl Fixture {
-    async fn of(library: &str, table: &'static str) -> Self {
+    pub(super) async fn of(library: &str, table: &'static str) -> Self {
         let db = database_of(library).await;
         Self { client: db.connect().await, db, table }
     }
 
-    async fn run(&self, sql: &str) {
+    pub(super) async fn run(&self, sql: &str) {
         run(&self.client, sql).await;
     }
 
-    fn pgwake(&self, command: &str) -> Ran {
+    pub(super) fn pgwake(&self, command: &str) -> Ran {
         let conninfo = self.db.conninfo();
         let args: Vec<&str> = command.split(' ').chain(["-d", conninfo]).collect();
         program::run(&args, &[], "")
@@ -38,14 +38,14 @@ impl Fixture {
 
     /// Runs `pgwake job COMMAND --yes`, which must succeed. Returns its output.
     #[track_caller]
-    fn act(&self, command: &str) -> String {
+    pub(super) fn act(&self, command: &str) -> String {
         let ran = self.pgwake(&format!("job {command} --yes"));
         assert_eq!(ran.code, 0, "{command}: {ran:?}");
         ran.out + &ran.err
     }
 
     /// Runs `pgwake job COMMAND --yes`, which must fail, give this reason and change no job.
-    async fn refuses(&self, command: &str, reason: &str) {
+    pub(super) async fn refuses(&self, command: &str, reason: &str) {
         let all = format!("select string_agg(t::text, ' ' order by t::text) from {} t", self.table);
         let before = ask(&self.client, &all).await;
         let ran = self.pgwake(&format!("job {command} --yes"));
@@ -54,7 +54,7 @@ impl Fixture {
     }
 
     /// Asserts that the job whose id ends in `n` meets a SQL condition.
-    async fn is(&self, n: u32, condition: &str) {
+    pub(super) async fn is(&self, n: u32, condition: &str) {
         let id = if self.table.contains("r_mail") { "run_id" } else { "id" };
         let row = format!("from {} t where t.{id}::text ~ '(^|0000){n}$'", self.table);
         let is_met = ask(&self.client, &format!("select {condition} {row}")).await;
@@ -63,7 +63,7 @@ impl Fixture {
     }
 
     #[track_caller]
-    fn counts(&self, expected: &[(&str, u64)]) {
+    pub(super) fn counts(&self, expected: &[(&str, u64)]) {
         let queue = figures(&self.db);
         for (state, jobs) in expected {
             assert_eq!(queue[state]["value"].as_u64(), Some(*jobs), "{state}");
@@ -252,7 +252,7 @@ async fn a_river_job_whose_unique_key_is_taken_does_not_stop_the_others() {
 }
 
 /// Solid Queue's jobs, each with whether it's ready or scheduled.
-const SOLID_JOBS: &str = "(
+pub(super) const SOLID_JOBS: &str = "(
     select j.*, j.id in (select job_id from solid_queue_ready_executions) as is_ready,
            j.id in (select job_id from solid_queue_scheduled_executions) as is_scheduled
     from solid_queue_jobs j)";

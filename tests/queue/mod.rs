@@ -6,6 +6,7 @@ mod claim;
 mod consumers;
 mod enqueue;
 mod finish;
+mod giving_up;
 mod java_and_dotnet;
 mod job_actions;
 mod lease_marks;

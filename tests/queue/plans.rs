@@ -127,6 +127,10 @@ async fn check(table: &str, stale: bool) {
         (&None::<f64>, Type::FLOAT8),
         (&None::<&str>, Type::TEXT),
         (&false, Type::BOOL),
+        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
+        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
+        (&None::<&str>, Type::TEXT),
+        (&None::<&str>, Type::TEXT),
     ];
     for name in ["match_release", "match_retry", "match_give_up", "match_run_now"] {
         let text = plan(&client, &queue, name, which).await;

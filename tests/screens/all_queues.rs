@@ -46,7 +46,7 @@ fn every_screen_names_another_queue_in_trouble_and_two_keys_lead_there() {
         assert_shows(&app, SMALL, &["✔ healthy", "✖ outbox: no worker alive"]);
     }
     keys(&mut app, "0");
-    assert_shows(&app, SMALL, &["✖ 1 broken   ✔ 1 healthy", "▶ ✖ outbox", "4m12s  1,204", "workers"]);
+    assert_shows(&app, SMALL, &["✖ 1 broken   ✔ 1 healthy", "▶ ✖ outbox", "4m12s   1,204", "workers"]);
     assert_eq!(keys(&mut app, "nRw"), [], "no action starts from the table");
     press(&mut app, Key::Enter);
     assert_eq!(app.queue().unwrap().name, "outbox");

@@ -160,7 +160,7 @@ fn a_table_without_workers_gets_no_invented_one_and_no_empty_columns() {
     for screen in ["1", "2", "3", "4"] {
         keys(&mut app, screen);
         let shown = text(&app, LARGE);
-        for absent in ["a worker of", "heartbeat", "backend", "claims ok", "run p50", "done/s", "≥0"] {
+        for absent in ["a worker of", "heartbeat", "backend", "claims ok", "run p50", "done/s ", "≥0"] {
             assert!(!shown.contains(absent), "{absent}\n{shown}");
         }
     }

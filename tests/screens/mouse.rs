@@ -74,7 +74,7 @@ fn tabs_and_column_heads_can_be_clicked() {
     let (rows, zones) = drawn(&app);
     let (x, y) = find(&rows, "Sessions");
     assert_eq!(zones.click(x, y), Some(Msg::Key(Key::Char('5'))));
-    let (x, y) = find(&rows, "running failed");
+    let (x, y) = find(&rows, "running  failed");
     let head = zones.click(x, y).unwrap();
     for sorted in [(Some(4), false), (Some(4), true)] {
         update(&mut app, head.clone(), end());

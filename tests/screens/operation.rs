@@ -7,6 +7,7 @@ use pgwake::tui::state::operation_popup::{Phase, Popup};
 use pgwake::tui::state::{App, Msg, Screen, dialog::Dialog, update};
 
 use crate::fixtures::*;
+use crate::view::assert_shows;
 
 fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
     keys.chars().flat_map(|c| press(app, if c == '\n' { Key::Enter } else { Key::Char(c) })).collect()
@@ -48,7 +49,7 @@ fn ask(app: &mut App, pressed: &str, typing: Option<(&str, &str)>, jobs: usize) 
 
 fn ended(ok: bool, text: &str) -> ActionEvent {
     let target = "what was asked for".to_owned();
-    ActionEvent::Ended(Ended { queue: "jobs".into(), target, ok, text: text.into() })
+    ActionEvent::Ended(Ended { queue: "jobs".into(), target, ok, text: text.into(), ..Ended::default() })
 }
 
 fn run(preview: Preview) -> [Intent; 1] {
@@ -141,22 +142,57 @@ fn tab_shows_the_sql_and_ctrl_y_copies_it() {
 }
 
 #[test]
-fn an_operation_on_many_jobs_shows_progress_and_can_be_stopped() {
+fn an_operation_on_many_jobs_goes_on_behind_the_screen_and_can_be_stopped() {
     let mut app = busy();
     let shown = ask(&mut app, "R", None, 230);
     assert_eq!(keys(&mut app, "\n"), run(shown));
     act(&mut app, ActionEvent::Progress(100));
-    assert_eq!(popup(&app).phase, Phase::Running { jobs: 100, stopping: false });
-    assert_eq!(press(&mut app, Key::Esc), [Intent::Stop]);
+    assert!(app.dialog().is_none());
+    keys(&mut app, "3");
+    assert_shows(&app, (80, 24), &["╭ Leases", "release: 100 of 230 jobs", "Ctrl-X stop"]);
+    assert_eq!(keys(&mut app, "R"), [], "one action at a time");
+    assert_eq!(press(&mut app, Key::Ctrl('x')), [Intent::Stop]);
     act(&mut app, ended(false, "200 jobs released, stopped before the other 30"));
     assert!(matches!(popup(&app).phase, Phase::Over { ok: false, .. }));
-    // A second Esc closes the popup, even if the server doesn't answer.
+}
+
+#[test]
+fn a_wrong_confirmation_says_that_nothing_was_done() {
     let mut app = busy();
-    ask(&mut app, "R", None, 230);
+    ask(&mut app, "2x", Some(("the number of jobs", "230")), 230);
+    assert_eq!(keys(&mut app, "23\n"), []);
+    assert_shows(&app, (80, 24), &["Nothing was done"]);
+    assert!(matches!(keys(&mut app, "0\n")[..], [Intent::Run(_)]));
+}
+
+#[test]
+fn a_set_of_jobs_is_narrowed_by_when_they_were_added() {
+    let mut app = busy();
+    let mut shown = preview(asked(&keys(&mut app, "2x")), "900 waiting jobs", None, 900);
+    shown.facts.push(("added".into(), "21:20:00 to 21:31:00".into()));
+    act(&mut app, ActionEvent::Preview(Box::new(shown)));
+    assert_eq!(keys(&mut app, "/soon\n"), []);
+    assert_shows(&app, (120, 36), &["give how long ago"]);
+    for _ in "soon".chars() {
+        press(&mut app, Key::Backspace);
+    }
+    let Operation::Jobs { which: Which::All(only), .. } = asked(&keys(&mut app, "10m..90s\n")) else {
+        panic!("not a set")
+    };
+    assert_eq!(only.job_type.as_deref(), Some("key of mail.send"));
+    assert_eq!(only.added_since, Some(Moment::SecondsAgo(600.0)));
+    assert_eq!(only.added_before, Some(Moment::SecondsAgo(90.0)));
+}
+
+#[test]
+fn the_result_of_giving_up_shows_the_command_that_undoes_it() {
+    let mut app = busy();
+    ask(&mut app, "2x", None, 230);
     keys(&mut app, "\n");
-    press(&mut app, Key::Esc);
-    assert_eq!(press(&mut app, Key::Esc), []);
-    assert!(app.dialog().is_none());
+    let ActionEvent::Ended(mut result) = ended(true, "230 jobs given up") else { unreachable!() };
+    result.undo = Some("pgwake job retry - --yes < given-up.ids".into());
+    act(&mut app, ActionEvent::Ended(result));
+    assert_shows(&app, (80, 24), &["230 jobs given up", "pgwake job retry - --yes < given-up.ids"]);
 }
 
 #[test]
@@ -197,10 +233,9 @@ fn a_bulk_operation_is_limited_to_the_shown_type_filter_or_workers() {
     };
     let only = of(&mut on_job("4800"), "A");
     assert_eq!((only.job_type.as_deref(), only.error), (Some("key of mail.send"), None));
-    // A filter that matches a job id is refused: the server would look for it in the error texts.
-    let mut by_id = on_job("4800");
-    assert_eq!(keys(&mut by_id, "/4800\nA"), []);
-    assert!(by_id.notice(end()).unwrap_or_default().contains("clear the filter"));
+    // The server would look for a job's id in the error texts, so the shown jobs are named.
+    let only = of(&mut on_job("4800"), "/4800\nA");
+    assert_eq!((only.ids, only.error), (Some(vec!["4800".to_owned()]), None));
     let only = of(&mut on_job("4800"), "/smtp\nA");
     assert_eq!((only.job_type.as_deref(), only.error.as_deref()), (Some("key of mail.send"), Some("smtp")));
     for (pressed, names) in [
@@ -216,9 +251,8 @@ fn a_bulk_operation_is_limited_to_the_shown_type_filter_or_workers() {
     }
     // A filter that matches nothing must not release every lease.
     let mut app = busy();
-    let intents = keys(&mut app, "3/zzzz\nR");
-    assert!(matches!(intents[..], [Intent::Jobs { .. }]), "it only searches: {intents:?}");
-    assert!(app.dialog().is_none());
+    assert!(matches!(keys(&mut app, "3/zzzz\n")[..], [Intent::Jobs { .. }]), "it searches");
+    assert_eq!(of(&mut app, "R").search.as_deref(), Some("zzzz"));
 }
 
 #[test]
@@ -227,8 +261,7 @@ fn a_job_in_the_wrong_state_is_refused_with_its_state_and_advice() {
         ("a", "4800", &["only a failed job", "ready"][..]),
         ("a", "4700", &["only a failed job", "running"]),
         ("u", "4800", &["only a scheduled job", "ready"]),
-        ("x", "4400", &["only a ready or a scheduled job", "failed"]),
-        ("x", "4700", &["running", "release its lease first"]),
+        ("x", "4400", &["only a job that waits or runs", "failed"]),
     ] {
         let mut app = on_job(id);
         assert_eq!(keys(&mut app, key), []);
@@ -251,15 +284,43 @@ fn job_keys_work_in_a_job_opened_from_the_job_or_lease_list() {
 }
 
 #[test]
-fn job_keys_do_nothing_when_no_job_is_selected() {
-    for screen in "1234567".chars() {
-        // On a list of types, `a` is about the failed jobs of the selected type.
-        for key in if screen <= '2' { "xu" } else { "axu" }.chars() {
-            let mut app = busy();
-            let sent = keys(&mut app, &format!("{screen}{key}"));
-            assert!(sent.iter().all(|intent| matches!(intent, Intent::Watch { .. })), "{sent:?}");
-            assert!(app.dialog().is_none());
-        }
+fn job_keys_take_the_jobs_of_the_selected_type_cause_or_worker() {
+    let of_type = JobMatch {
+        job_type: Some("key of mail.send".into()),
+        type_title: "mail.send".into(),
+        ..JobMatch::default()
+    };
+    let of_cause = JobMatch { cause: Some("HTTP 500 from *".into()), ..JobMatch::default() };
+    let of_worker =
+        JobMatch { workers: Some(vec!["mail-worker-7".into()]), live: true, ..JobMatch::default() };
+    for (pressed, action, only) in [
+        ("2x", JobAction::GiveUp, of_type.clone()),
+        ("2u", JobAction::RunNow, of_type),
+        ("fx", JobAction::GiveUp, of_cause),
+        ("4r", JobAction::Release, of_worker),
+    ] {
+        let expected = Operation::Jobs { queue: "jobs".into(), action, which: Which::All(only) };
+        assert_eq!(asked(&keys(&mut busy(), pressed)), expected, "{pressed}");
+    }
+}
+
+#[test]
+fn job_keys_do_nothing_on_lists_without_jobs() {
+    for pressed in ["5a", "5x", "5u", "6a", "6x", "6u", "7a", "7x", "7u"] {
+        let mut app = busy();
+        let sent = keys(&mut app, pressed);
+        assert!(sent.iter().all(|intent| matches!(intent, Intent::Watch { .. })), "{pressed}: {sent:?}");
+        assert!(app.dialog().is_none());
+    }
+}
+
+#[test]
+fn the_key_of_the_top_problem_works_on_every_screen() {
+    let on_the_problem = asked(&keys(&mut busy(), "r"));
+    for screen in ["f", "5", "6", "7"] {
+        let mut app = busy();
+        keys(&mut app, screen);
+        assert_eq!(asked(&keys(&mut app, "r")), on_the_problem, "{screen}");
     }
 }
 
@@ -277,6 +338,7 @@ fn ending_a_session_needs_its_pid_typed_and_shows_the_result() {
             target: target.into(),
             ok: false,
             text: text.into(),
+            ..Ended::default()
         })
     };
     act(&mut app, told("pid 1", "another"));
@@ -353,5 +415,5 @@ fn a_careful_retry_of_a_single_job_can_be_stopped() {
     let operation = asked(&keys(&mut app, "fa"));
     act(&mut app, ActionEvent::Preview(Box::new(preview(operation, "one job", None, 1))));
     press(&mut app, Key::Enter);
-    assert_eq!(press(&mut app, Key::Esc), [Intent::Stop]);
+    assert_eq!(press(&mut app, Key::Ctrl('x')), [Intent::Stop]);
 }

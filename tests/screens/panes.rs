@@ -19,7 +19,7 @@ fn sized(mut app: App, (width, height): (u16, u16)) -> App {
 fn every_list_has_a_pane_when_the_terminal_is_wide_and_a_key_when_it_is_not() {
     for (pressed, title, detail) in [
         ("2", "╭ Job type ─", "900 jobs"),
-        ("f", "╭ Cause ─", "30 jobs for good"),
+        ("f", "╭ Cause ─", "failed      30 jobs"),
         ("3", "╭ Lease ─", "held since"),
         ("4/mail-worker-3\n", "╭ Worker ─", "found by"),
         ("5/admin-psql\n", "╭ Session ─", "open for 95.0s"),
@@ -75,7 +75,7 @@ fn causes_that_differ_only_at_their_end_have_different_rows() {
     send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
     keys(&mut app, "2");
     for size in [(60, 18), SMALL, WIDE] {
-        assert_shows(&app, size, &["…401", "…503"]);
+        assert_shows(&app, size, &["401 ", "503 "]);
     }
 }
 
@@ -121,6 +121,6 @@ fn a_cause_shows_its_whole_error_at_every_width() {
 fn a_tall_terminal_keeps_the_charts_below_a_list() {
     let mut app = busy();
     keys(&mut app, "4");
-    assert_shows(&app, (200, 60), &["╭ Workers", "╭ Worker ─", "╭ Waiting jobs"]);
-    assert!(!text(&app, WIDE).contains("Waiting jobs"));
+    assert_shows(&app, (200, 60), &["╭ Workers", "╭ Worker ─", "╭ Jobs over time"]);
+    assert!(!text(&app, WIDE).contains("Jobs over time"));
 }

@@ -193,6 +193,7 @@ fn the_report_keeps_solved_problems_and_a_retry_that_stopped() {
         target: String::new(),
         ok: false,
         text: "509 of 510 jobs retried".into(),
+        ..Ended::default()
     };
     send(&mut app, END as f64, Event::Action(ActionEvent::Ended(ended)));
     let text = report(&mut app);

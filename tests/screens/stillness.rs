@@ -103,17 +103,18 @@ fn the_holders_of_a_calm_queue_hold_still() {
 }
 
 #[test]
-fn the_ready_jobs_of_the_types_add_up_to_their_tile() {
-    for (counted, shown) in [(4, "│ 7 ready"), (900, "│ 900 ready")] {
+fn the_tile_and_the_verdict_count_the_ready_jobs_of_the_rows_unless_those_are_stale() {
+    for (listed_s_ago, shown) in [(1, ["│ 7 ready", "· 7 ready"]), (20, ["│ 900 ready", "· 900 ready"])]
+    {
         let mut app = connected(setup());
         let mut sample = quiet(END);
-        let at = sample.taken_at;
-        sample.counts.ready = Reading::exact(counted, at);
+        sample.counts.ready = Reading::exact(900, sample.taken_at);
+        let at = quiet(END - listed_s_ago).taken_at;
         let mut backlog = Backlog::empty(&sample.queue, at);
         let types = vec![TypeCount { job_type: "mail".to_owned(), jobs: 7, ..TypeCount::default() }];
         backlog.ready = Reading::exact(ByType { types, seen: 7, ..ByType::default() }, at);
         send(&mut app, END as f64, Event::Sample(Box::new(sample)));
         send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
-        crate::view::assert_shows(&app, (80, 24), &[shown]);
+        crate::view::assert_shows(&app, (80, 24), &shown);
     }
 }

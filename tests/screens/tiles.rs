@@ -53,7 +53,7 @@ fn focus_tiles(app: &mut App) {
 fn the_tiles_have_their_names_at_every_size_and_only_height_brings_a_chart() {
     for size in [(60, 18), SMALL, (80, 60), (140, 42), (200, 60)] {
         let heads = [connected(setup()), calm(), busy(), lost()].map(|app| {
-            for panel in ["╭ Waiting jobs", "╭ Events"] {
+            for panel in ["╭ Jobs over time", "╭ Events"] {
                 assert_eq!(text(&app, size).matches(panel).count(), usize::from(size.1 > 24), "{size:?}");
             }
             rows(&app, size).into_iter().find(|row| row.contains("Oldest ready")).unwrap()
@@ -105,7 +105,7 @@ fn the_leases_tile_counts_expired_and_long_leases() {
         long.run.timeout_s = Some(60.0);
         hold(s, vec![lease(END, 1, "a", 0, -5), long, lease(END, 3, "b", 0, 60)], &[]);
     });
-    assert_shows(&app, SMALL, &["│ 3 held by 2", "│ ✖ 2 stuck"]);
+    assert_shows(&app, SMALL, &["│ 3 held ", "│ ✖ 2 stuck"]);
     assert_shows(&app, (140, 42), &["│ ✖ 1 expired, 1 long"]);
 }
 
@@ -129,6 +129,6 @@ fn the_chart_marks_an_action() {
     let mut app = calm();
     send(&mut app, END as f64 - 5.0, Event::Action(ActionEvent::FaultDone { text: "done".into() }));
     let shown = rows(&app, (100, 40));
-    let title = shown.iter().position(|row| row.contains("Waiting jobs")).unwrap();
+    let title = shown.iter().position(|row| row.contains("Jobs over time")).unwrap();
     assert!(shown[title + 1].contains('◆'), "{}", shown.join("\n"));
 }

@@ -11,13 +11,14 @@ use crate::view::{assert_shows, buffer, keys, text};
 const SIZE: (u16, u16) = (120, 36);
 
 #[test]
-fn types_that_were_counted_earlier_say_so_when_the_total_differs() {
-    let mut app = connected(setup());
-    send(&mut app, END as f64 - 2.0, Event::Backlog(Box::new(no_backlog(END - 2))));
-    send(&mut app, END as f64, Event::Sample(Box::new(flowing(END, 3.0, 3.0, 26))));
-    assert_shows(&app, (80, 24), &["Jobs · counted 2s ago"]);
-    keys(&mut app, "2");
-    assert_shows(&app, (80, 24), &["Jobs by type · 0 ready 2s ago, 26 now"]);
+fn only_counts_that_are_stale_say_how_old_they_are() {
+    for (seconds, is_stale) in [(2, false), (20, true)] {
+        let mut app = connected(setup());
+        send(&mut app, (END - seconds) as f64, Event::Backlog(Box::new(no_backlog(END - seconds))));
+        send(&mut app, END as f64, Event::Sample(Box::new(flowing(END, 3.0, 3.0, 26))));
+        let shown = text(&app, (80, 24));
+        assert_eq!(shown.contains(&format!("Jobs · counted {seconds}s ago")), is_stale, "{shown}");
+    }
 }
 
 #[test]

@@ -39,6 +39,9 @@ pub fn libraries() -> String {
     let all = all_builtin();
     let libraries: Vec<(&Profile, &Library)> =
         all.iter().filter_map(|p| Some((p, p.library.as_deref()?))).collect();
+    let mut names: BTreeSet<_> =
+        libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect();
+    names.remove("awa");
     let first_new = &all.iter().find(|p| p.is_newly_known).unwrap().name;
     let mut table = String::new();
     let mut sections = String::new();
@@ -64,7 +67,8 @@ pub fn libraries() -> String {
     }
     format!(
         "# Queue libraries\n\n\
-         pgwake finds the tables of {} queue libraries by itself, in any schema. It changes jobs the way the library does, and \
+         pgwake finds the tables of {} queue libraries by itself, in any schema. It also reads awa, but not the storage \
+         that awa uses by default. It changes jobs the way the library does, and \
          never adds or runs any. For a table that isn't listed here, see [your own table](profiles.md).\n\n\
          | library | `--profile` | tested with | release | retry | give up | run now | times of ended jobs | errors | workers |\n\
          |---|---|---|---|---|---|---|---|---|---|\n\
@@ -81,7 +85,7 @@ pub fn libraries() -> String {
          Below, a *late result* is that of a worker that finishes a job after its release. An older release has a profile of its \
          own, and its line says how it differs from the next newer one.\n\
          {sections}{GENERATED}",
-        libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect::<BTreeSet<_>>().len()
+        names.len()
     )
 }
 

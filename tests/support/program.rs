@@ -270,3 +270,17 @@ impl Drop for Screen {
         }
     }
 }
+
+/// Runs the command that an action printed as its way back, as a shell would.
+pub fn undo(output: &str) -> Ran {
+    let (_, command) =
+        output.split_once("to undo this: pgwake ").unwrap_or_else(|| panic!("no way back: {output}"));
+    let (command, file) = command.lines().next().unwrap().rsplit_once(" < ").unwrap();
+    let words = |text: &str| {
+        let split =
+            std::process::Command::new("sh").args(["-c", &format!("printf '%s\\n' {text}")]).output();
+        String::from_utf8(split.unwrap().stdout).unwrap()
+    };
+    let ids = std::fs::read_to_string(words(file).trim_end()).unwrap();
+    run(&words(command).lines().collect::<Vec<_>>(), &[], &ids)
+}

@@ -69,8 +69,8 @@ struct RunningWorker {
 }
 
 impl IntentRunner {
-    /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Suspend requests
-    /// and the intents `Jobs`, `Job`, `Pace`, `Watch` and `Stop` don't wait for earlier intents.
+    /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Operations wait
+    /// only for each other, and so do the intents for the worker and the demo. The rest don't wait.
     pub(super) async fn run(
         self,
         mut intents: mpsc::Receiver<Intent>,
@@ -90,6 +90,8 @@ impl IntentRunner {
         } = self;
         let stopper = operator.stopper();
         let (actions, mut next_action) = mpsc::channel::<Intent>(16);
+        let (others, mut next_other) = mpsc::channel::<Intent>(16);
+        let recounts = reads.clone();
         let stop_current = stopper.clone();
         let refusals = worker.sink.clone();
         let dispatch = async move {
@@ -123,7 +125,8 @@ impl IntentRunner {
                         continue;
                     }
                     Intent::Jobs { .. } | Intent::Job { .. } => &reads,
-                    _ => &actions,
+                    Intent::Preview(_) | Intent::Run(_) => &actions,
+                    _ => &others,
                 };
                 if channel.try_send(intent).is_err() {
                     refuse(refusals.as_ref(), "this", "earlier requests are still running");
@@ -138,23 +141,29 @@ impl IntentRunner {
                     intent = next_action.recv() => intent,
                     never = operator.stay_connected() => match never {},
                 };
-                let Some(mut intent) = intent else { break };
-                // A slow preview must hold up neither the next key nor quitting. Its popup is closed by then.
-                loop {
-                    let is_preview = matches!(intent, Intent::Preview(_) | Intent::ReviewWork { .. });
-                    let next = tokio::select! {
-                        biased;
-                        () = carry_out(&mut operator, &last_action, &worker, demo.as_ref(), intent) => break,
-                        next = next_action.recv(), if is_preview => next,
-                    };
-                    let Some(next) = next else { return };
-                    intent = next;
-                }
+                let Some(intent) = intent else { break };
+                let operate = async |intent| {
+                    let changes = matches!(intent, Intent::Run(_));
+                    operate(&mut operator, &last_action, &worker, intent).await;
+                    if changes {
+                        let _ = recounts.try_send(Intent::Recount);
+                    }
+                };
+                in_turn(intent, &mut next_action, operate).await;
+            }
+        };
+        // A careful retry may wait for the very worker that these start.
+        let run_others = async {
+            while let Some(intent) = next_other.recv().await {
+                in_turn(intent, &mut next_other, async |intent| {
+                    carry_out(&worker, demo.as_ref(), intent).await
+                })
+                .await;
             }
         };
         let work = async {
             tokio::select! {
-                _ = async { tokio::join!(dispatch, run_actions) } => {}
+                _ = async { tokio::join!(dispatch, run_actions, run_others) } => {}
                 () = worker.follow_suspends(&mut suspends, &stopper) => {}
             }
         };
@@ -290,11 +299,29 @@ impl EmbeddedWorker {
     }
 }
 
-async fn carry_out(
+/// Carries out an intent. A slow preview must hold up neither the next key nor quitting, so the next intent replaces it.
+/// Its popup is closed by then.
+async fn in_turn(
+    mut intent: Intent,
+    later: &mut mpsc::Receiver<Intent>,
+    mut carry_out: impl AsyncFnMut(Intent),
+) {
+    loop {
+        let is_preview = matches!(intent, Intent::Preview(_) | Intent::ReviewWork { .. });
+        let next = tokio::select! {
+            biased;
+            () = carry_out(intent) => None,
+            next = later.recv(), if is_preview => next,
+        };
+        let Some(next) = next else { return };
+        intent = next;
+    }
+}
+
+async fn operate(
     operator: &mut Operator,
     last_action: &LastAction,
     worker: &EmbeddedWorker,
-    demo: Option<&Arc<Demo>>,
     intent: Intent,
 ) {
     let sink = worker.sink.as_ref();
@@ -316,10 +343,18 @@ async fn carry_out(
                     QueueError::Pg(e) => format!("{}: {e}", e.outcome("changed")),
                     _ => format!("nothing was changed: {e}"),
                 },
+                ..Ended::default()
             });
             last_action.end(&ended);
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
         }
+        _ => {}
+    }
+}
+
+async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: Intent) {
+    let sink = worker.sink.as_ref();
+    match &intent {
         Intent::FindHandler => worker.find_handler(),
         Intent::StartWorker { queues } => worker.start(queues.clone(), false).await,
         Intent::TryOneJob { queues } => worker.start(queues.clone(), true).await,

@@ -75,7 +75,7 @@ impl LastAction {
         let is_bulk = state.running.take().is_some_and(|running| running.is_bulk);
         if is_bulk || state.is_closed {
             let queue = if ended.queue.is_empty() { &ended.target } else { &ended.queue };
-            state.result = Some(format!("{queue}: {}", ended.text));
+            state.result = Some(format!("{queue}: {}", ended.text_with_undo()));
         }
         if let Some(screen) = &state.next_screen {
             screen.emit(Event::Action(ActionEvent::Ended(ended.clone())));

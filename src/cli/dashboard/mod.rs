@@ -132,6 +132,7 @@ pub(super) fn prepare(
         worker: found.settings.worker,
         demo: None,
         watch: args.record.is_some(),
+        is_of_fleet: false,
         options: Some(options.clone()),
     };
     Ok(Prepared { setup, network })

@@ -12,6 +12,7 @@ use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use crate::cli::handler::{HandlerSource, JobHandler};
+use crate::cli::options::hints;
 use crate::cli::runtime::end_runtime;
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::cli::watch::{Start, Started, Waits};
@@ -19,7 +20,7 @@ use crate::cli::{Failure, Options, first_contact, runtime};
 use crate::config;
 use crate::demo::Demo;
 use crate::model::{Audited, Event, Sink};
-use crate::operations::{Operator, audit_path};
+use crate::operations::{LocalAudit, Operator, audit_path};
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
 use crate::sampler::{self, Controls, EventBuffer, Runner};
@@ -35,6 +36,7 @@ pub(in crate::cli) struct Network {
     pub demo: Option<Arc<Demo>>,
     /// Collect the workers' steps all the time, not only while the screen that shows them is open.
     pub watch: bool,
+    pub is_of_fleet: bool,
     /// The user's options, with which the configuration file and the folder of profiles are found. `None` in the demo.
     pub options: Option<Options>,
 }
@@ -116,6 +118,12 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let attention = watcher.follow_screen();
     let setup = watcher.sampler.setup().clone();
     let options = network.options;
+    let connect = options.as_ref().map(|options| options.connect.clone()).unwrap_or_default();
+    let (conninfo, is_of_fleet) = (setup.conninfo.clone(), network.is_of_fleet);
+    let queue_options = move |queue: &str| match is_of_fleet {
+        true => hints::queue_of_fleet(&connect, &conninfo, queue),
+        false => hints::same_queue(&connect, conninfo.settings(), queue),
+    };
     let noted = last_action.clone();
     let shown = sink.clone();
     let progress = move |event: Event| {
@@ -131,7 +139,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         audit_path(),
         Arc::new(progress),
     )
-    .sharing(watcher.sampler.slots());
+    .sharing(watcher.sampler.slots())
+    .suggesting(queue_options);
     let parts = WorkerParts {
         conninfo: setup.conninfo.clone(),
         profiles: profiles.subscribe(),
@@ -153,6 +162,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let (interval, intervals) = watch::channel(setup.sampling.interval);
     let (watching, is_watching) = watch::channel(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
+    let local_audit = follow_local_audit(setup.conninfo.address(), sink.clone());
     let (reads, to_read) = mpsc::channel(16);
     let runner = IntentRunner {
         operator,
@@ -172,13 +182,26 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let passes = watcher.run(Controls { intervals, asks: to_read, stop: leave });
     // Catch a sampler panic so that the runner still shuts down gracefully. The panic hook reports the panic and closes
     // the screen.
-    let sample =
-        AssertUnwindSafe(async { tokio::join!(passes, steps, until_gone(guide, left)) }).catch_unwind();
+    let beside = until_gone(async { tokio::join!(guide, local_audit).0 }, left);
+    let sample = AssertUnwindSafe(async { tokio::join!(passes, steps, beside) }).catch_unwind();
     tokio::pin!(sample);
     // Sampling continues while the runner finishes its work.
     tokio::select! {
         () = &mut work => {}
         _ = async { tokio::join!(&mut sample, gone.wait_for(|gone| *gone)) } => work.await,
+    }
+}
+
+/// Reports what commands on this machine did, where the database has no record of it.
+async fn follow_local_audit(server: String, sink: Arc<dyn Sink>) {
+    const EVERY: Duration = Duration::from_secs(2);
+    let mut audit = LocalAudit::new(server);
+    loop {
+        let entries = audit.read_new();
+        if !entries.is_empty() {
+            sink.emit(Event::Audited(entries));
+        }
+        tokio::time::sleep(EVERY).await;
     }
 }
 

@@ -112,6 +112,7 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
         worker: config::WorkerSettings { fallback, ..config::WorkerSettings::default() },
         demo: Some(demo),
         watch: true,
+        is_of_fleet: false,
         options: None,
     };
     let outcome = run_dashboard(setup, screen, network, events, args.record.as_deref());

@@ -94,7 +94,8 @@ impl Opener<'_> {
         let profiles = self.selection.setup.origins[member.origin].profiles.to_vec();
         let options = Options { target, ..self.options.clone() };
         let sampler = options.watch_setup_of(profiles, attempt.conninfo.clone());
-        let Prepared { mut setup, network } = dashboard::prepare(&options, self.args, sampler)?;
+        let Prepared { mut setup, mut network } = dashboard::prepare(&options, self.args, sampler)?;
+        network.is_of_fleet = true;
         setup.fleet = Some(FleetPart::Member(attempt.place.clone()));
         let (answer, answered) = oneshot::channel();
         let open = move || {

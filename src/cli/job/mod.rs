@@ -1,9 +1,11 @@
 //! `pgwake job`: finds a job, explains why it doesn't run, and shows what happened to it. Its commands act on jobs.
 
+mod arguments;
 mod failures;
 mod leases;
 pub(super) mod operation;
 mod progress_line;
+mod queue_of_jobs;
 mod same_ids;
 
 use chrono::{DateTime, Utc};
@@ -43,7 +45,7 @@ pub enum JobCommand {
     Release(operation::OperationArgs),
     /// Make failed or cancelled jobs ready again, due now.
     Retry(operation::OperationArgs),
-    /// Mark waiting jobs as cancelled, or as failed if the queue has no such state.
+    /// Take waiting jobs out of the queue: as cancelled, failed or archived, whichever the queue has.
     GiveUp(operation::OperationArgs),
     /// Make scheduled jobs due now.
     RunNow(operation::OperationArgs),
@@ -75,7 +77,9 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
 pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
     match (args.command, args.job) {
         (Some(command), None) => run_command(connect, command).await,
-        (None, Some(job)) => show(connect, operation::plain_id(&job), args.payload, args.json).await,
+        (None, Some(job)) => {
+            show(connect, crate::operations::plain_id(&job), args.payload, args.json).await
+        }
         _ => Err(Failure::usage("job: give the id or type of a job, or one command")),
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{Operation, Which};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue};
@@ -27,22 +26,16 @@ impl SameIds {
             return Ok(found);
         }
         for other in queue::open_beyond_reach(session, profiles, in_reach).await? {
-            for id in ids {
-                match other.job(session, id, false).await {
-                    Ok(Some(_)) => found.0.entry(id.clone()).or_default().push(hint(&other, id)),
-                    Ok(None) => {}
-                    Err(e) if e.is_about_a_row() => {}
-                    // Trouble in a queue that isn't changed must not stop the command.
-                    Err(_) => break,
-                }
+            // Trouble in a queue that isn't changed must not stop the command.
+            for at in other.known_ids(session, ids).await.unwrap_or_default() {
+                found.0.entry(ids[at].clone()).or_default().push(hint(&other, &ids[at]));
             }
         }
         Ok(found)
     }
 
     /// A remark in parentheses that says which job is meant. Empty if no other queue has its id.
-    pub(super) fn which_job(&self, operation: &Operation) -> String {
-        let Operation::Jobs { queue, which: Which::Job(id), .. } = operation else { return String::new() };
+    pub(super) fn which_job(&self, queue: &str, id: &str) -> String {
         let Some(hints) = self.0.get(id) else { return String::new() };
         format!(" (in queue {queue}; {})", shorten(hints.clone()).join("; "))
     }

@@ -38,6 +38,18 @@ pub(in crate::cli) fn same_database(connect: &Connect, conninfo: &Conninfo, data
     same_server(connect, if is_plain { &database } else { text.trim_start() })
 }
 
+/// The options for a queue of a fleet. They spell out the connection, because the user's own name the whole fleet.
+pub(in crate::cli) fn queue_of_fleet(connect: &Connect, conninfo: &Conninfo, queue: &str) -> String {
+    let mut settings = Vec::new();
+    for setting in conninfo.in_database(&conninfo.dbname).settings() {
+        if setting.source != Source::Default {
+            settings.push(Setting { source: Source::Conninfo, ..setting.clone() });
+        }
+    }
+    let connect = Connect { host: None, port: None, user: None, dbname: None, ..connect.clone() };
+    same_queue(&connect, &settings, queue)
+}
+
 /// The settings that came from a connection string.
 fn conninfo_text(settings: &[Setting]) -> String {
     let of_text = settings.iter().filter(|s| s.source == Source::Conninfo && !s.is_secret());

@@ -424,7 +424,9 @@ impl EventLoop<'_> {
     }
 
     fn update_at(&mut self, msg: Msg, now: Now) {
-        self.pace.changed();
+        if self.app.needs_frame_for(&msg) {
+            self.pace.changed();
+        }
         for intent in state::update(self.app, msg, now) {
             let is_saving = matches!(intent, Intent::Copy(_) | Intent::Report(_) | Intent::SaveRecording);
             if is_saving || matches!(intent, Intent::Redraw | Intent::Suspend | Intent::Alarm) {

@@ -29,6 +29,7 @@ impl Saving {
                     target: String::new(),
                     ok: true,
                     text,
+                    ..Ended::default()
                 }),
                 Err(e) => ActionEvent::Refused { what: "save a recording".to_owned(), why: e.to_string() },
             }));

@@ -17,7 +17,7 @@ use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print
 use crate::diagnosis::{Level, Watch};
 use crate::export;
 use crate::export::report::{self, Report};
-use crate::operations::operator_name;
+use crate::operations::{LocalAudit, operator_name};
 use crate::text::parse_time;
 
 /// How long a fleet's first output waits for its slowest member.
@@ -84,8 +84,11 @@ async fn print_report(look: &Look) -> Outcome {
     let audited = sampler.read_audit().await;
     let watch = look.state.watch();
     let samples = watch.samples();
-    let report = report::of_samples(sampler.server(), &samples, &watch, audited.as_deref());
-    print(&Report { written_by: &operator_name(), ..report }.markdown())
+    let has_audit = audited.is_some();
+    let mut done = audited.unwrap_or_default();
+    done.extend(LocalAudit::new(sampler.setup().conninfo.address()).read_new());
+    let report = report::of_samples(sampler.server(), &samples, &watch, &done);
+    print(&Report { written_by: &operator_name(), has_audit, ..report }.markdown())
 }
 
 fn text(watch: &Watch, args: &StatusArgs) -> String {

@@ -199,7 +199,7 @@ fn succeeds(facts: Facts<'_>) -> Answer {
         };
     }
     if failed > 0 {
-        return Answer::Yes(format!("{} failed lately, can't see successes", count(failed)));
+        return Answer::Yes(format!("{} failed in the last minute", counted(failed, "attempt")));
     }
     let any_ends = facts.trend.now.done.is_some_and(|done| done > 0.0);
     let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::rows;
 use crate::model::Lease;
 use crate::text::{age, counted};
 
@@ -20,7 +21,7 @@ finding! {
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: false,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::Plain,
+    rows: Rows::By(rows::all_running),
     leads_to: LeadsTo::Leases,
 }
 

@@ -71,6 +71,15 @@ pub(in crate::diagnosis) fn forgotten(facts: Facts<'_>, row: Summary) -> Vec<Sum
     vec![Summary { stuck: Some(collect(&leases, false)), step: Step::Look, ..row }]
 }
 
+/// The row of a standstill, in which every running job has a part. Its workers may be alive, so it leads to a look.
+pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    let leases: Vec<&Lease> = facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)).collect();
+    if leases.is_empty() {
+        return vec![row];
+    }
+    vec![Summary { stuck: Some(collect(&leases, false)), step: Step::Look, ..row }]
+}
+
 fn quality(facts: Facts<'_>) -> Quality {
     let sample = facts.sample;
     if sample.leases.is_bound() || sample.activity.are_leases_cut {

@@ -64,7 +64,7 @@ fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
 fn failed_of_type(facts: Facts<'_>, job_type: &str) -> Option<Failed> {
     let mut only = JobMatch { careful: true, ..JobMatch::default() };
     if job_type.is_empty() {
-        let all = &facts.sample.counts.failed;
+        let all = facts.failed_total();
         return Some(Failed { jobs: *all.value()?, quality: all.quality(), only });
     }
     let by_type = facts.backlog?.failed.value()?;
@@ -74,7 +74,7 @@ fn failed_of_type(facts: Facts<'_>, job_type: &str) -> Option<Failed> {
     Some(Failed { jobs: of_type.jobs, quality: by_type.quality_of(&of_type.key), only })
 }
 
-/// Jobs of the row's type with other errors, which have stopped.
+/// Jobs of the row's type with other errors, which have stopped, and those that somebody gave up.
 fn failed_earlier(facts: Facts<'_>, row: &Summary) -> u64 {
     let mut jobs = 0;
     for cause in causes(facts) {
@@ -82,7 +82,7 @@ fn failed_earlier(facts: Facts<'_>, row: &Summary) -> u64 {
         let is_old = cause
             .newest()
             .is_some_and(|at| (facts.sample.taken_at - at).as_seconds_f64() > Attempts::LATELY_S);
-        if is_own && is_old && !is_cause_of(cause, row) {
+        if is_own && (is_old || cause.is_given_up()) && !is_cause_of(cause, row) {
             jobs += cause.jobs;
         }
     }
@@ -94,7 +94,11 @@ pub(in crate::diagnosis) fn left_behind(facts: Facts<'_>, known: &[Spell]) -> Ve
     let (over, open): (Vec<&Spell>, Vec<&Spell>) = known.iter().partition(|spell| spell.until.is_some());
     let mut rows = Vec::new();
     if let Some(all) = facts.backlog.and_then(|backlog| backlog.causes.value()) {
-        for cause in all.causes.iter().filter(|cause| cause.jobs > 0 && !cause.cause.is_empty()) {
+        for cause in all
+            .causes
+            .iter()
+            .filter(|cause| cause.jobs > 0 && !cause.cause.is_empty() && !cause.is_given_up())
+        {
             if open.iter().any(|spell| may_have_type(cause, &spell.summary.subject)) {
                 continue;
             }

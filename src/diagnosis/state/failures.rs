@@ -111,8 +111,11 @@ impl<'a> Facts<'a> {
             return Some(error);
         }
         let causes = self.backlog?.causes.value()?.causes.iter();
-        let own = causes
-            .filter(|cause| !cause.cause.is_empty() && job_type.is_none_or(|name| cause.job_type == name));
+        let own = causes.filter(|cause| {
+            !cause.cause.is_empty()
+                && !cause.is_given_up()
+                && job_type.is_none_or(|name| cause.job_type == name)
+        });
         Some(own.max_by_key(|cause| cause.newest())?.cause.clone())
     }
 

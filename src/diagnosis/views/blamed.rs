@@ -5,6 +5,8 @@ use std::collections::HashSet;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::headline;
 use crate::diagnosis::rule::culprit::Culprit;
+use crate::diagnosis::rule::finding::{Rows, Verdict};
+use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::facts::Facts;
 
 /// While jobs fail, a type shares the blame from this many failures in a minute, if they outnumber its successes.
@@ -14,6 +16,8 @@ const FAILURES: u64 = 3;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Blamed {
     pub workers: HashSet<String>,
+    /// Running jobs, by id.
+    pub jobs: HashSet<String>,
     pub types: HashSet<String>,
     pub late_types: HashSet<String>,
     pub failing_types: HashSet<String>,
@@ -23,8 +27,19 @@ pub(crate) struct Blamed {
 impl Blamed {
     pub(crate) fn find(facts: Facts<'_>, alerts: &QueueAlerts) -> Self {
         let mut blamed = Self::default();
-        for culprit in headline::problems(facts, alerts).into_iter().flat_map(|(_, judged)| judged.culprits)
-        {
+        let problems = headline::problems(facts, alerts);
+        for (finding, judged) in &problems {
+            if let Rows::By(rows) = finding.rows
+                && judged.verdict == Verdict::Bad
+                && judged.culprits.iter().any(|culprit| matches!(culprit, Culprit::Lease(_)))
+            {
+                for stuck in rows(facts, Summary::default()).into_iter().filter_map(|row| row.stuck) {
+                    blamed.workers.extend(stuck.holders);
+                    blamed.jobs.extend(stuck.ids);
+                }
+            }
+        }
+        for culprit in problems.into_iter().flat_map(|(_, judged)| judged.culprits) {
             match culprit {
                 Culprit::Worker(name) => _ = blamed.workers.insert(name),
                 Culprit::Type(name) => _ = blamed.types.insert(name),

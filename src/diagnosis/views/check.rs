@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use super::said::Said;
 use crate::diagnosis::Tracker;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::health::Answer;
@@ -41,6 +42,8 @@ const REPORTS: &str = "workers' reports";
 /// Everything that is wrong or unknown, with its level.
 #[derive(Default)]
 pub(in crate::diagnosis) struct Problems {
+    /// About the queue that is being checked.
+    said: Said,
     pub all: Vec<(Level, String)>,
     /// Suspicions that are too young for an alarm, and ignored findings. An OK line names them.
     pub pending: Vec<String>,
@@ -106,6 +109,7 @@ pub(in crate::diagnosis) fn find_problems(
             0 => with_server || !is_of_all_databases(finding),
             _ => !is_server_wide(finding),
         };
+        problems.said = Said::default();
         check_findings(sample, &is_new, tracker, ranges, &mut problems);
         for figure in FIGURES.iter().chain([&UNATTENDED]) {
             let known = problems.all.len();
@@ -177,14 +181,17 @@ fn check_findings(
     }
     let counts = |finding: &Finding| is_wanted(finding) && !is_replaced(finding, facts, ranges);
     let found = problems_among(facts, &QueueAlerts::default(), counts);
+    let mut said_if_pending = Said::default();
     for (place, (finding, judged)) in found.iter().enumerate() {
-        let text = describe_problem(sample, finding, judged);
         if judged.is_pending() {
+            // It's only printed if there's no other problem.
+            let text = describe_problem(sample, finding, judged, &mut said_if_pending);
             problems.pending.push(format!("{text} (pending)"));
         } else if place > 0 && finding.is_harm() {
             // Its cause has the figures.
             problems.all.push((finding.level, format!("{}: {}", sample.queue, finding.title)));
         } else {
+            let text = describe_problem(sample, finding, judged, &mut problems.said);
             problems.all.push((finding.level_for(judged), text));
         }
     }
@@ -210,8 +217,8 @@ fn check_findings(
     }
 }
 
-fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged) -> String {
-    format!("{}: {}, {}", sample.queue, finding.title_for(judged), judged.detail)
+fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut Said) -> String {
+    said.line(&format!("{}: {}", sample.queue, finding.title_for(judged)), ", ", &judged.detail)
 }
 
 /// Compares a figure with its ranges, and returns its performance data.
@@ -256,13 +263,13 @@ fn check_figure(
                 if is_judged || is_ignored { [own_warning, own_critical] } else { [warning, critical] };
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
-                problems.all.push((
-                    level,
-                    match found {
-                        Some((finding, judged)) => describe_problem(sample, finding, &judged),
-                        None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
-                    },
-                ));
+                let text = match found {
+                    Some((finding, judged)) => {
+                        describe_problem(sample, finding, &judged, &mut problems.said)
+                    }
+                    None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
+                };
+                problems.all.push((level, text));
             } else if has_own_range && [warning, critical].iter().flatten().any(|r| is_open(r, *value)) {
                 let why = match figure.unit {
                     Unit::Count => "counting stopped before the limit".to_owned(),

@@ -5,4 +5,5 @@ pub mod check;
 pub(crate) mod queue_row;
 mod quieting;
 pub mod runbook;
+pub(crate) mod said;
 pub mod why_job_waits;

@@ -1,18 +1,19 @@
 //! Manual actions on jobs: release, retry, give up and run now. An action applies only if the job hasn't changed since
 //! it was shown. The audit record and the wake-up are part of the same transaction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::{JobAction, JobMatch, JobState, ShownJob};
+use crate::model::{JobAction, ShownJob};
 use crate::postgres::{Error, Fields, Param, Session};
-use crate::queue::plans::Part;
 use crate::queue::profile::{ActionCase, ActionSql};
-use crate::queue::{Queue, shown_id, used_params};
+use crate::queue::{Queue, used_params};
 use crate::text::clean;
-use crate::text::error::has_cause;
+
+/// Number of jobs that one statement foresees.
+const FORESEEN_AT_ONCE: usize = 1_000;
 
 /// Recorded with each action, if the schema has a table for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,30 +61,58 @@ pub(crate) struct Exceptions {
 }
 
 impl Exceptions {
-    /// Reads two arrays of rule indexes, starting at column `at`.
-    fn read(row: &Row, at: usize, action: &ActionSql) -> Result<Self, Error> {
-        let count = |column: usize, texts: Vec<&String>| {
-            let mut counts = BTreeMap::new();
-            for rule in row.field::<Vec<i32>>(column)? {
-                if let Some(text) = usize::try_from(rule).ok().and_then(|rule| texts.get(rule)) {
-                    *counts.entry(clean(text)).or_default() += 1;
-                }
-            }
-            Ok::<_, Error>(counts)
-        };
-        Ok(Self {
-            skipped: count(at, action.skip.iter().map(|rule| &rule.why).collect())?,
-            outcomes: count(at + 1, action.outcomes.iter().map(|rule| &rule.says).collect())?,
-        })
-    }
-
-    pub(crate) fn add(&mut self, other: Self) {
-        for (sums, more) in [(&mut self.skipped, other.skipped), (&mut self.outcomes, other.outcomes)] {
-            for (text, jobs) in more {
-                *sums.entry(text).or_default() += jobs;
-            }
+    pub(crate) fn count(&mut self, fate: &Fate) {
+        match fate {
+            Fate::Skipped(why) => *self.skipped.entry(why.clone()).or_default() += 1,
+            Fate::Changed { outcome: Some(says) } => *self.outcomes.entry(says.clone()).or_default() += 1,
+            Fate::Changed { outcome: None } | Fate::Declined => {}
         }
     }
+}
+
+/// What an action does to a job that is still as it was shown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Changed {
+        /// How it ends, if not as usual.
+        outcome: Option<String>,
+    },
+    /// A rule of the profile leaves it alone, for this reason.
+    Skipped(String),
+    /// The library's own function didn't change it.
+    Declined,
+}
+
+/// A job that an action has found.
+#[derive(Clone, Debug)]
+pub(crate) struct Found {
+    /// As in [`ShownJob`].
+    pub version: String,
+    pub fate: Fate,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Foreseen {
+    pub job: Found,
+    /// The exact id that finds the job after the action.
+    pub id_after: String,
+}
+
+/// Reads the three arrays that start at column `at`: versions, and indexes of skip rules and of outcome rules.
+fn read_found(row: &Row, at: usize, action: &ActionSql) -> Result<Vec<Found>, Error> {
+    let skips: Vec<Option<i32>> = row.field(at + 1)?;
+    let outcomes: Vec<Option<i32>> = row.field(at + 2)?;
+    let index = |rule: Option<i32>| usize::try_from(rule?).ok();
+    let mut found = Vec::new();
+    for (version, (skip, outcome)) in row.texts(at)?.into_iter().zip(skips.into_iter().zip(outcomes)) {
+        let outcome = index(outcome).and_then(|at| action.outcomes.get(at)).map(|rule| clean(&rule.says));
+        let fate = match index(skip).and_then(|at| action.skip.get(at)) {
+            Some(rule) => Fate::Skipped(clean(&rule.why)),
+            None => Fate::Changed { outcome },
+        };
+        found.push(Found { version, fate });
+    }
+    Ok(found)
 }
 
 /// Splits jobs into runs that one statement can change.
@@ -94,9 +123,7 @@ pub(crate) fn by_case(action: JobAction, jobs: &[ShownJob]) -> impl Iterator<Ite
 impl Queue {
     /// The parts of a library's actions that may write to other tables, as one text.
     pub(crate) fn action_statements(&self) -> String {
-        let actions = JobAction::ALL
-            .into_iter()
-            .filter_map(|action| self.inner.library.action(action).with_list.as_deref());
+        let actions = ActionCase::ALL.into_iter().filter_map(|case| self.case(case).with_list.as_deref());
         actions.collect::<Vec<_>>().join("\n")
     }
 
@@ -114,6 +141,12 @@ impl Queue {
 
     pub(crate) fn case(&self, case: ActionCase) -> &ActionSql {
         self.inner.library.case(case)
+    }
+
+    /// Whether the database's audit tables record this action.
+    pub(crate) fn audits(&self, action: JobAction) -> bool {
+        let types = &self.inner.types;
+        if action == JobAction::Release { types.audit } else { types.audit_actions }
     }
 
     pub fn effect(&self, action: JobAction) -> String {
@@ -142,70 +175,15 @@ impl Queue {
         Ok(Outcomes { failed: number(0)?, waiting: number(1)? })
     }
 
-    pub async fn find_to_change(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
-        let rows = session.query(&self.inner.sql.find_to_change, &[(&id, Type::TEXT)]).await?;
-        let Some(row) = rows.first() else { return Ok(None) };
-        let state = self.job(session, id, false).await?.and_then(|job| job.row.state);
-        read_shown_job(row, state).map(Some)
-    }
-
-    /// Finds matching jobs among the first `limit` candidates for an action. The flag says whether there may be more.
-    pub async fn matching(
-        &self,
-        session: &Session,
-        action: JobAction,
-        only: &JobMatch,
-        limit: i64,
-    ) -> Result<(Vec<ShownJob>, bool), Error> {
-        let sql = &self.inner.sql;
-        let mut statements = vec![sql.matching[ActionCase::of(action, None) as usize].as_str()];
-        match action {
-            JobAction::GiveUp => statements.push(&sql.matching[ActionCase::GiveUpBlocked as usize]),
-            JobAction::Retry if only.cancelled && !only.careful => {
-                statements.push(&sql.match_given_up);
-                if self.case(ActionCase::RetryCancelled).is_offered() {
-                    statements.push(&sql.matching[ActionCase::RetryCancelled as usize]);
-                }
-            }
-            _ => {}
-        }
-        find_matching(session, &statements, only, limit).await
-    }
-
-    /// Counts the matching jobs among the first `limit` that are cancelled. The flag says whether there may be more.
-    pub(crate) async fn count_cancelled(
-        &self,
-        session: &Session,
-        only: &JobMatch,
-        limit: i64,
-    ) -> Result<(u64, bool), Error> {
-        self.ensure_shown(Part::Cancelled)?;
-        let sql = &self.inner.sql.matching[ActionCase::RetryCancelled as usize];
-        let (jobs, more) = find_matching(session, &[sql], only, limit).await?;
-        Ok((jobs.len() as u64, more))
-    }
-
-    /// Counts the matching jobs among the first `limit` failed ones that a person gave up. The flag says whether there may
-    /// be more.
-    pub(crate) async fn count_given_up(
-        &self,
-        session: &Session,
-        only: &JobMatch,
-        limit: i64,
-    ) -> Result<(u64, bool), Error> {
-        let (jobs, more) = find_matching(session, &[&self.inner.sql.match_given_up], only, limit).await?;
-        Ok((jobs.len() as u64, more))
-    }
-
-    /// Finds out which of these jobs the action would treat differently. Changes nothing.
+    /// Finds out what the action would do to those of these jobs that are still as they were shown. Changes nothing.
     pub(crate) async fn foresee(
         &self,
         session: &Session,
         action: JobAction,
         jobs: &[ShownJob],
-    ) -> Result<Exceptions, Error> {
-        let mut all = Exceptions::default();
-        for jobs in by_case(action, jobs) {
+    ) -> Result<Vec<Foreseen>, Error> {
+        let mut all = Vec::new();
+        for jobs in by_case(action, jobs).flat_map(|run| run.chunks(FORESEEN_AT_ONCE)) {
             let case = case_of(action, jobs);
             let sql = &self.inner.sql.foresee[case as usize];
             if sql.is_empty() {
@@ -213,9 +191,18 @@ impl Queue {
             }
             let (places, versions) = places_and_versions(jobs);
             let params: [Param<'_>; 2] = [(&places, Type::TEXT_ARRAY), (&versions, Type::TEXT_ARRAY)];
-            all.add(Exceptions::read(&session.query_one(sql, &params).await?, 0, self.case(case))?);
+            let row = session.query_one(sql, &params).await?;
+            for (job, id_after) in read_found(&row, 0, self.case(case))?.into_iter().zip(row.texts(3)?) {
+                all.push(Foreseen { job, id_after });
+            }
         }
         Ok(all)
+    }
+
+    /// Whether the profile has rules by which the action treats some jobs differently.
+    pub(crate) fn has_rules(&self, action: JobAction) -> bool {
+        let mut cases = ActionCase::ALL.into_iter().filter(|case| case.action() == action);
+        cases.any(|case| !self.case(case).skip.is_empty() || !self.case(case).outcomes.is_empty())
     }
 
     /// Changes the jobs that are still as they were shown. Skips locked rows, so it never waits for a worker.
@@ -241,7 +228,7 @@ impl Queue {
         session: &Session,
         change: Change<'_>,
         jobs: &[ShownJob],
-    ) -> Result<(Changed, Exceptions), Error> {
+    ) -> Result<(Changed, Vec<Found>), Error> {
         let case = case_of(change.action, jobs);
         let sql = self.case_sql(case);
         if sql.is_empty() {
@@ -267,11 +254,20 @@ impl Queue {
         let row = session.query_one(sql, used_params(sql, &params)).await?;
         let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
         let changed = Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? };
-        let mut exceptions = Exceptions::read(&row, 3, self.case(case))?;
+        let mut found = read_found(&row, 3, self.case(case))?;
+        let mut tried: Vec<&mut Found> =
+            found.iter_mut().filter(|job| matches!(job.fate, Fate::Changed { .. })).collect();
         if changed.jobs == 0 {
-            exceptions.outcomes.clear();
+            tried.iter_mut().for_each(|job| job.fate = Fate::Declined);
+        } else if changed.jobs < tried.len() as u64 {
+            // The statement only counts its changes. They are committed, so an error here must not look like a failure.
+            let left = self.foresee(session, change.action, jobs).await.unwrap_or_default();
+            let left: HashSet<String> = left.into_iter().map(|left| left.job.version).collect();
+            for job in tried.into_iter().filter(|job| left.contains(&job.version)) {
+                job.fate = Fate::Declined;
+            }
         }
-        Ok((changed, exceptions))
+        Ok((changed, found))
     }
 }
 
@@ -281,42 +277,4 @@ fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {
 
 fn places_and_versions(jobs: &[ShownJob]) -> (Vec<&str>, Vec<&str>) {
     jobs.iter().map(|job| (job.place.as_str(), job.version.as_str())).unzip()
-}
-
-/// Runs statements that find jobs for an action. Each looks at `limit` candidates. The flag says whether there may be more.
-async fn find_matching(
-    session: &Session,
-    statements: &[&str],
-    only: &JobMatch,
-    limit: i64,
-) -> Result<(Vec<ShownJob>, bool), Error> {
-    let params: [Param<'_>; 7] = [
-        (&limit, Type::INT8),
-        (&only.job_type, Type::TEXT),
-        (&only.workers, Type::TEXT_ARRAY),
-        (&only.error, Type::TEXT),
-        (&only.older_than_s, Type::FLOAT8),
-        (&only.cause, Type::TEXT),
-        (&only.live, Type::BOOL),
-    ];
-    let (mut jobs, mut more) = (Vec::new(), false);
-    for sql in statements.iter().filter(|sql| !sql.is_empty()) {
-        for row in session.query_patiently(sql, used_params(sql, &params)).await? {
-            let error = row.text(6)?.unwrap_or_default();
-            if row.field(3)? && only.cause.as_ref().is_none_or(|cause| has_cause(&error, cause)) {
-                jobs.push(read_shown_job(&row, JobState::from_word(row.field(5)?))?);
-            }
-            more |= row.field::<bool>(4)?;
-        }
-    }
-    if let Some(ids) = &only.ids {
-        let ids: std::collections::HashSet<&String> = ids.iter().collect();
-        jobs.retain(|job| ids.contains(&job.id));
-    }
-    Ok((jobs, more))
-}
-
-fn read_shown_job(row: &Row, state: Option<JobState>) -> Result<ShownJob, Error> {
-    let id = row.text(0)?.as_deref().map(shown_id).unwrap_or_default();
-    Ok(ShownJob { id, place: row.field(1)?, version: row.field(2)?, state })
 }

@@ -6,7 +6,7 @@
 use crate::model::{JobAction, JobState};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
-use crate::queue::sql::{ID, LibraryBuilder, Statements, Types};
+use crate::queue::sql::{ID, LibraryBuilder, NAME, Statements, Types};
 use crate::text::quote_literal;
 
 /// Identifies one version of a row: partition, ctid, the transaction that wrote it, and the server's start. After a
@@ -19,13 +19,17 @@ fn shown_job(id: &str, version: &str) -> String {
     format!("{id} as id, t.ctid::text as place, {version} as version")
 }
 
-/// Filters jobs by error. `jobs` selects [`shown_job`], error and state. Comparing errors is slow, so at most $1 rows are
+/// Stands in a statement that finds jobs for the condition on their payload, which not every role may read.
+pub(super) const ANY_PAYLOAD: &str = "($11::text is null)";
+
+/// Filters jobs by error. `jobs` selects [`shown_job`], error, state, kind and added. Comparing errors is slow, so at most $1 rows are
 /// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
 ///
-/// $4 substring of the error, or null. If $6 names a cause, the last column has the error, for the caller to compare.
+/// $4 substring of the error, or null. If $6 names a cause, the seventh column has the error, for the caller to compare.
 fn choose(types: &Types, jobs: &str) -> String {
     format!(
-        "select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then {error} end\n\
+        "select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then {error} end,\n       \
+         kind, added\n\
          from (\n  select b.*, row_number() over () as n, coalesce(\n    \
              $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits\n  \
          from (select * from (\n{jobs}\n  ) j limit $1) b\n) s\nwhere fits or n >= $1",
@@ -40,17 +44,24 @@ fn first_true<'a>(conditions: impl Iterator<Item = &'a String>) -> String {
     if cases.is_empty() { "null::int".to_owned() } else { format!("case {} end", cases.join(" ")) }
 }
 
-/// Two columns: the indexes of the first skip rule and the first outcome rule that match the job.
-fn matched_rules(action: &ActionSql) -> String {
-    let skip = first_true(action.skip.iter().map(|rule| &rule.when));
-    let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
-    format!("{skip} as pgwake_skip, {outcome} as pgwake_outcome")
-}
-
-/// Two arrays, with an item for each job in `pgwake_found` that a skip rule or else an outcome rule matches.
+/// Three arrays, with an item for each job in `pgwake_found`: its version, and the indexes of the first skip rule and the
+/// first outcome rule that match it.
 const RULES: &str = "\
-array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)";
+array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)";
+
+/// The CTE `pgwake_found`, from a SELECT for each table. A union can't lock rows, so each gets a CTE of its own.
+fn found(selects: &[String]) -> String {
+    if let [only] = selects {
+        return format!("pgwake_found as materialized (\n  {only}\n)");
+    }
+    let (mut ctes, mut all) = (String::new(), Vec::new());
+    for (at, select) in selects.iter().enumerate() {
+        ctes += &format!("pgwake_found_{at} as materialized (\n  {select}\n), ");
+        all.push(format!("select * from pgwake_found_{at}"));
+    }
+    format!("{ctes}pgwake_found as materialized (\n  {}\n)", all.join(" union all "))
+}
 
 impl LibraryBuilder<'_> {
     pub(in crate::queue) fn with_actions(
@@ -72,6 +83,13 @@ impl LibraryBuilder<'_> {
     /// doesn't change the job's row.
     fn version(&self) -> String {
         format!("{VERSION} || ' ' || {}", self.token())
+    }
+
+    /// The columns for [`RULES`].
+    fn matched_rules(&self, action: &ActionSql) -> String {
+        let skip = first_true(action.skip.iter().map(|rule| &rule.when));
+        let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
+        format!("{} as pgwake_version, {skip} as pgwake_skip, {outcome} as pgwake_outcome", self.version())
     }
 
     /// The CTEs that change the jobs. `freed` returns one row per changed job.
@@ -147,22 +165,18 @@ impl LibraryBuilder<'_> {
     /// shown and not locked, and wake-ups sent. [`RULES`] follow.
     fn change(&self, case: ActionCase) -> String {
         let (action, sql) = (case.action(), self.l.case(case));
-        let Some(shown) = self.shown_rows(case) else { return String::new() };
+        let shown = self.shown_rows(case);
+        if shown.is_empty() {
+            return String::new();
+        }
         let also = match action {
             JobAction::Release => format!(" and ($3::bool or {})", self.is_expired()),
             _ => String::new(),
         };
-        format!(
-            "with pgwake_found as materialized (\n  \
-               select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, ({holder})::text as pgwake_holder,\n         \
-                 {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
-                 {rules}\n  \
-               from {shown}{also}\n  for update of t skip locked\n\
-             ), target as materialized (\n  select * from pgwake_found where pgwake_skip is null\n\
-             ), {apply}{note}, {woke}\n\
-             select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),\n       \
-             {RULES}\nwhere {path}",
-            path = self.library_path(),
+        let columns = format!(
+            "t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, ({holder})::text as pgwake_holder,\n         \
+             {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
+             {rules}",
             id = self.id(),
             token = self.token(),
             holder = self.l.lease.holder,
@@ -171,40 +185,64 @@ impl LibraryBuilder<'_> {
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             kind = self.kind(),
             queue = self.queue(),
-            rules = matched_rules(sql),
+            rules = self.matched_rules(sql),
+        );
+        let locked = sql.locks.as_ref().map_or_else(|| "t".to_owned(), |other| format!("t, {other}"));
+        let select = |rows: &String| {
+            format!("select {columns}\n  from {rows}{also}\n  for update of {locked} skip locked")
+        };
+        format!(
+            "with {found}, target as materialized (\n  select * from pgwake_found where pgwake_skip is null\n\
+             ), {apply}{note}, {woke}\n\
+             select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),\n       \
+             {RULES}\nwhere {path}",
+            found = found(&Vec::from_iter(shown.iter().map(select))),
+            path = self.library_path(),
             apply = self.apply(sql),
             note = self.note(case),
             woke = self.wake(action),
         )
     }
 
-    /// $1 ctids and $2 versions of the jobs. Returns [`RULES`], and changes nothing. Empty if the action has no rules.
+    /// $1 ctids and $2 versions of the jobs. Returns [`RULES`] and the ids after the action, and changes nothing.
     fn foresee(&self, case: ActionCase) -> String {
-        let sql = self.l.case(case);
-        let has_rules = !sql.skip.is_empty() || !sql.outcomes.is_empty();
-        let Some(shown) = self.shown_rows(case).filter(|_| has_rules) else { return String::new() };
-        let rules = matched_rules(sql);
-        format!("with pgwake_found as materialized (\n  select {rules}\n  from {shown}\n)\nselect {RULES}")
+        let (sql, shown) = (self.l.case(case), self.shown_rows(case));
+        if shown.is_empty() {
+            return String::new();
+        }
+        let id = self.text(Some(sql.id_after.as_ref().unwrap_or(&self.l.job.id)), ID);
+        let rules = self.matched_rules(sql);
+        let select = |rows: &String| format!("select {id} as pgwake_id, {rules}\n  from {rows}");
+        let found = found(&Vec::from_iter(shown.iter().map(select)));
+        format!("with {found}\nselect {RULES}, array(select pgwake_id from pgwake_found)")
     }
 
-    /// FROM and WHERE for the jobs with ctids $1 and versions $2. `None` if the case isn't offered.
+    /// FROM and WHERE for the jobs with ctids $1 and versions $2, for each table that holds such jobs. Empty if the case
+    /// isn't offered.
     ///
     /// The versions identify the jobs. The ctids only speed up the lookup: they aren't unique across partitions.
     ///
     /// The state condition is wrapped in COALESCE so that no partial index matches it. With stale statistics, the
     /// planner would prefer such an index to a TID scan and read every job in that state.
-    fn shown_rows(&self, case: ActionCase) -> Option<String> {
-        let first = self.l.case_sources(case).next().filter(|_| self.l.case(case).is_offered())?;
-        let conditions: Vec<String> =
-            self.l.case_sources(case).map(|s| format!("({})", s.condition)).collect();
-        let source = RowSource { condition: conditions.join(" or "), ..first.clone() };
-        Some(format!(
-            "{from}\n  where t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])\n    \
-             and coalesce({is}, false)",
-            from = self.from(&source),
-            version = self.version(),
-            is = self.is(&source),
-        ))
+    fn shown_rows(&self, case: ActionCase) -> Vec<String> {
+        let mut tables: Vec<RowSource> = Vec::new();
+        for source in self.l.case_sources(case).filter(|_| self.l.case(case).is_offered()) {
+            let condition = format!("({})", source.condition);
+            match tables.iter_mut().find(|table| table.from == source.from) {
+                Some(table) => table.condition += &format!(" or {condition}"),
+                None => tables.push(RowSource { condition, ..source.clone() }),
+            }
+        }
+        let rows = |source: &RowSource| {
+            format!(
+                "{from}\n  where t.ctid = any ($1::text[]::tid[]) and {version} = any ($2::text[])\n    \
+                 and coalesce({is}, false)",
+                from = self.from(source),
+                version = self.version(),
+                is = self.is(source),
+            )
+        };
+        tables.iter().map(rows).collect()
     }
 
     /// $1 id.
@@ -226,10 +264,15 @@ impl LibraryBuilder<'_> {
         format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
     }
 
-    /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled jobs are found even if they
-    /// can't be retried, because the preview counts them.
+    /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled and running jobs are found
+    /// even if the action can't change them, because the preview counts them.
     fn matching(&self, case: ActionCase, missing: &MissingFigures) -> String {
-        if !self.l.case(case).is_offered() && case != ActionCase::RetryCancelled {
+        let is_counted = match case {
+            ActionCase::RetryCancelled => true,
+            ActionCase::GiveUpRunning => self.l.give_up.is_offered(),
+            _ => false,
+        };
+        if !self.l.case(case).is_offered() && !is_counted {
             return String::new();
         }
         let also = match (case, &self.l.job.given_up) {
@@ -249,15 +292,21 @@ impl LibraryBuilder<'_> {
     }
 
     /// $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether unexpired
-    /// leases match. `also` adds conditions.
+    /// leases match, $8 and $9 the times between which jobs were added, $10 an id or a part of the type or error, $11 as in
+    /// [`ANY_PAYLOAD`]. `also` adds conditions.
     fn matching_where(&self, case: ActionCase, mut also: String, missing: &MissingFigures) -> String {
         let since = if case == ActionCase::Release { &self.l.lease.until } else { &self.l.job.run_at };
         let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
-        let only = self.kind_alone();
+        let (only, id) = (self.kind_alone(), self.id());
+        let added = self.finite(self.l.job.created_at.as_ref());
+        let error = self.l.job.error.as_deref().unwrap_or("null");
         also += &format!(
             "\n       and ($2::text is null or $2::text in ({kind}, md5({kind}), {only}))\n       \
              and ($3::text[] is null or ({holder})::text = any ($3::text[]))\n       \
-             and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))"
+             and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))\n       \
+             and ($8::timestamptz is null or {added} >= $8) and ($9::timestamptz is null or {added} < $9)\n       \
+             and ($10::text is null or {id} = $10 or strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower($10)) > 0)\n       \
+             and {ANY_PAYLOAD}"
         );
         let select = |state: JobState| {
             self.select_each(state, "\nunion all\n", |source| {
@@ -266,11 +315,12 @@ impl LibraryBuilder<'_> {
                     None => self.order_by(source, state, missing),
                 };
                 format!(
-                    "    (select {shown}, ({error})::text as error, '{word}'::text as state\n     \
+                    "    (select {shown}, ({error})::text as error, '{word}'::text as state,\n            \
+                     {named} as kind, {added} as added\n     \
                      from {rows}{also}{order} limit $1)",
                     word = state.word(),
                     shown = shown_job(&self.types.excerpt(&self.id(), ID), &self.version()),
-                    error = self.l.job.error.as_deref().unwrap_or("null"),
+                    named = self.types.excerpt(&kind, NAME),
                     rows = self.rows(source),
                 )
             })

@@ -148,11 +148,11 @@ pub(crate) async fn release_all_jobs(session: &Session) -> Result<(), Error> {
     session.query(sql, &[]).await.map(drop)
 }
 
-/// Postpones all unfinished jobs by a day. `back` undoes this.
+/// Postpones all unfinished jobs by a day. `back` undoes this, and no job comes back as late.
 pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
     let (sign, is_there) = if back { ("-", ">") } else { ("+", "<") };
     let sql = format!(
-        "update pgwake.jobs set run_at = run_at {sign} interval '1 day', locked_until = locked_until {sign} interval '1 day'
+        "update pgwake.jobs set run_at = greatest(run_at {sign} interval '1 day', now()), locked_until = locked_until {sign} interval '1 day'
          where status in ('ready', 'running') and coalesce(locked_until, run_at) {is_there} now() + interval '12 hours'"
     );
     session.query(&sql, &[]).await.map(drop)
@@ -181,6 +181,11 @@ pub async fn count_leased_by(session: &Session, holder: &str) -> Result<i64, Err
     let sql = "select (select count(*) from pgwake.jobs where locked_by = $1)
                     + (select count(*) from pgwake.outbox where locked_by = $1)";
     session.query_one(sql, &[(&holder, Type::TEXT)]).await?.field(0)
+}
+
+pub(crate) async fn extend_leases(session: &Session, holder: &str, by: Duration) -> Result<(), Error> {
+    let sql = "update pgwake.jobs set locked_until = locked_until + make_interval(secs => $2) where locked_by = $1";
+    session.query(sql, &[(&holder, Type::TEXT), (&by.as_secs_f64(), Type::FLOAT8)]).await.map(drop)
 }
 
 /// What a worker has leased.

@@ -102,5 +102,6 @@ fn entry(row: &Row) -> Result<Option<Audited>, Error> {
         jobs: whole(row, 6)?,
         job: row.text(7)?.as_deref().map(shown_id).unwrap_or_default(),
         more: row.field::<Option<bool>>(8)?.unwrap_or(false),
+        is_local: false,
     }))
 }

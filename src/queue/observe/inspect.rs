@@ -118,8 +118,11 @@ impl Queue {
         let sql = &self.inner.sql;
         let sql = if payload { &sql.job_with_payload } else { &sql.job };
         let rows = session.query(sql, &[(&id, Type::TEXT)]).await?;
-        let Some(r) = rows.first() else { return Ok(None) };
-        Ok(Some(JobFacts {
+        rows.first().map(|row| self.read_job(row)).transpose()
+    }
+
+    pub(in crate::queue) fn read_job(&self, r: &Row) -> Result<JobFacts, Error> {
+        Ok(JobFacts {
             row: job_row(r, self.counting())?,
             status: r.clean_text(9)?.unwrap_or_default(),
             key: r.clean_text(10)?,
@@ -140,7 +143,7 @@ impl Queue {
                 length: number(r, 15)?,
                 text: r.text(16)?.as_deref().map(clean_block),
             },
-        }))
+        })
     }
 
     /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.
@@ -212,7 +215,7 @@ impl Queue {
 }
 
 /// A regular expression that finds this JSON field and value in a payload's text, whatever the column's type.
-fn payload_pattern(field: &str, value: &str) -> String {
+pub(in crate::queue) fn payload_pattern(field: &str, value: &str) -> String {
     let quote = |text: &str| {
         let mut out = String::new();
         for c in text.chars() {

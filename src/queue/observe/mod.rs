@@ -37,6 +37,7 @@ pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
 pub(crate) use first_jobs::{FirstJob, FoundJob};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
+pub(in crate::queue) use inspect::payload_pattern;
 #[cfg(test)]
 pub(crate) use last_jobs::JobEnd;
 pub(crate) use last_jobs::{EndedJobs, EndsOfType, FailedIds, JobResult};

@@ -1,6 +1,7 @@
 //! The sections of a library's profile that describe actions on jobs.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,7 @@ text_enum! {
         RunNow = "run_now",
         RetryCancelled = "retry_cancelled",
         GiveUpBlocked = "give_up_blocked",
+        GiveUpRunning = "give_up_running",
     }
 }
 
@@ -27,6 +29,7 @@ impl ActionCase {
         match (action, state) {
             (JobAction::Retry, Some(JobState::Cancelled)) => Self::RetryCancelled,
             (JobAction::GiveUp, Some(JobState::Blocked)) => Self::GiveUpBlocked,
+            (JobAction::GiveUp, Some(JobState::Running)) => Self::GiveUpRunning,
             (JobAction::Release, _) => Self::Release,
             (JobAction::Retry, _) => Self::Retry,
             (JobAction::GiveUp, _) => Self::GiveUp,
@@ -38,14 +41,15 @@ impl ActionCase {
         match self {
             Self::Release => JobAction::Release,
             Self::Retry | Self::RetryCancelled => JobAction::Retry,
-            Self::GiveUp | Self::GiveUpBlocked => JobAction::GiveUp,
+            Self::GiveUp | Self::GiveUpBlocked | Self::GiveUpRunning => JobAction::GiveUp,
             Self::RunNow => JobAction::RunNow,
         }
     }
 
     pub(crate) fn states(self) -> impl Iterator<Item = JobState> {
         let action = self.action();
-        action.states().iter().copied().filter(move |state| Self::of(action, Some(*state)) == self)
+        let all = if self == Self::GiveUpRunning { &[JobState::Running] } else { action.states() };
+        all.iter().copied().filter(move |state| Self::of(action, Some(*state)) == self)
     }
 }
 
@@ -68,6 +72,10 @@ pub struct ActionSql {
     /// Instead of `set`: CTEs that read from `target g`. One must be named `freed` and return a row for each job.
     #[serde(rename = "with")]
     pub with_list: Option<String>,
+    /// A table of the states' `from` whose row is locked along with `t`, because the library's workers lock only that.
+    pub locks: Option<String>,
+    /// The id under which a retry finds a job that was given up, if that changes: an expression over `t`, before the change.
+    pub id_after: Option<String>,
     pub effect: Option<String>,
     pub refuse: Option<String>,
     /// `None`: the action was compared with nothing.
@@ -114,19 +122,31 @@ impl ActionSql {
         (!self.is_offered()).then(why)
     }
 
-    fn problem(&self, name: &str) -> Option<String> {
+    fn problem(&self, name: &str, pieces: &BTreeMap<String, String>) -> Option<String> {
         if self.set.is_some() && self.with_list.is_some() {
             return Some(format!("{name}: use either set or with, not both"));
         }
-        if self.with_list.as_ref().is_some_and(|list| !list.contains("freed")) {
+        let has_freed = |list: &String| {
+            let is_used = |name: &String| list.contains(&format!("{{{name}}}"));
+            list.contains("freed")
+                || pieces.iter().any(|(name, sql)| is_used(name) && sql.contains("freed"))
+        };
+        if self.with_list.as_ref().is_some_and(|list| !has_freed(list)) {
             return Some(format!("{name}.with: one of its statements must be named freed"));
         }
         if self.otherwise.is_some() && self.only_if.is_none() {
             return Some(format!("{name}.otherwise: needs {name}.only_if"));
         }
-        self.otherwise.as_ref()?.problem(&format!("{name}.otherwise"))
+        self.otherwise.as_ref()?.problem(&format!("{name}.otherwise"), pieces)
     }
 }
+
+/// Stands for a profile without `[give_up_running]`.
+static LEAVES_RUNNING: LazyLock<ActionSql> = LazyLock::new(|| {
+    let why = "the job is running, and its worker could put it back or keep it locked; stop that worker, and give the \
+               job up once it waits again";
+    ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
+});
 
 impl Library {
     pub fn action(&self, action: JobAction) -> &ActionSql {
@@ -141,12 +161,18 @@ impl Library {
             ActionCase::RunNow => &self.run_now,
             ActionCase::RetryCancelled => self.retry_cancelled.as_ref().unwrap_or(&self.retry),
             ActionCase::GiveUpBlocked => self.give_up_blocked.as_ref().unwrap_or(&self.give_up),
+            ActionCase::GiveUpRunning => match &self.give_up_running {
+                Some(section) => section,
+                None if self.give_up.is_offered() => &LEAVES_RUNNING,
+                None => &self.give_up,
+            },
         }
     }
 
     pub(super) fn actions_mut(&mut self) -> impl Iterator<Item = &mut ActionSql> {
         let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
-        sections.into_iter().chain(&mut self.retry_cancelled).chain(&mut self.give_up_blocked)
+        let optional = [&mut self.retry_cancelled, &mut self.give_up_blocked, &mut self.give_up_running];
+        sections.into_iter().chain(optional.into_iter().flatten())
     }
 
     /// The sources of the rows that a case applies to.
@@ -155,12 +181,6 @@ impl Library {
     }
 
     pub(super) fn action_problem(&self) -> Option<String> {
-        ActionCase::ALL.into_iter().find_map(|case| {
-            let (name, sql) = (case.key(), self.case(case));
-            let tables: BTreeSet<_> = self.case_sources(case).map(|source| &source.from).collect();
-            let is_spread = sql.is_offered() && tables.len() > 1;
-            let spread = is_spread.then(|| format!("{name}: its jobs must all come from one table"));
-            sql.problem(name).or(spread)
-        })
+        ActionCase::ALL.into_iter().find_map(|case| self.case(case).problem(case.key(), &self.sql))
     }
 }

@@ -83,6 +83,8 @@ impl<'a> LayoutSql<'a> {
             library.retry_cancelled = Some(retry_cancelled);
         }
         (library.retry, library.give_up, library.run_now) = (retry, self.give_up(), run_now);
+        // Giving up clears the lease.
+        library.give_up_running = Some(library.give_up.clone());
         library.job.given_up = self.is_given_up();
     }
 

@@ -129,6 +129,8 @@ pub struct Library {
     pub retry_cancelled: Option<ActionSql>,
     /// Gives up a blocked job. `None`: `give_up` does.
     pub give_up_blocked: Option<ActionSql>,
+    /// Gives up a running job. `None`: that's refused.
+    pub give_up_running: Option<ActionSql>,
     /// Functions of the library that the actions call, with the types of their arguments.
     #[serde(default)]
     pub calls: Vec<String>,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ActionSql, Library};
+use super::{ActionCase, ActionSql, Library};
 use crate::model::Trouble;
 
 /// The refusal of an action whose condition is false, if the profile has no other statement for it.
@@ -22,9 +22,7 @@ impl Library {
             let alternatives = std::iter::successors(first.as_ref(), |lookup| lookup.otherwise.as_deref());
             all.extend(alternatives.map(|lookup| &lookup.only_if));
         }
-        let sections = [&self.release, &self.retry, &self.give_up, &self.run_now];
-        let sections = sections.into_iter().chain(&self.retry_cancelled).chain(&self.give_up_blocked);
-        for first in sections {
+        for first in ActionCase::ALL.map(|case| self.case(case)) {
             for action in std::iter::successors(Some(first), |action| action.otherwise.as_deref()) {
                 all.push(&action.only_if);
                 all.extend(action.skip.iter().map(|rule| &rule.only_if));

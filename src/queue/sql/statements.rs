@@ -13,12 +13,24 @@ pub(in crate::queue) const ANY_ID: Example = ("text", "{id}");
 const TEXT: Example = ("text", "'x'");
 const NULL: Example = ("text", "null");
 const HEAD: Example = ("float8", "'-infinity'");
+const NEVER: Example = ("timestamptz", "null");
 const NO: Example = ("bool", "false");
 
 const LIST: &[Example] = &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")];
 const BY_TYPE: &[Example] = &[("int8", "10000"), ("int8", "500")];
-const MATCHING: &[Example] =
-    &[("int8", "100000"), NULL, ("text[]", "null"), NULL, ("float8", "null"), NULL, NO];
+const MATCHING: &[Example] = &[
+    ("int8", "100000"),
+    NULL,
+    ("text[]", "null"),
+    NULL,
+    ("float8", "null"),
+    NULL,
+    NO,
+    NEVER,
+    NEVER,
+    NULL,
+    NULL,
+];
 const CHANGE: &[Example] =
     &[("text[]", "array['(0,1)']"), ("text[]", "array['1 1']"), NO, NO, TEXT, TEXT, TEXT, TEXT];
 
@@ -49,7 +61,7 @@ macro_rules! statements {
             $(pub $internal: String,)*
             /// Changes jobs. In the order of [`ActionCase::ALL`].
             pub change: [String; ActionCase::ALL.len()],
-            /// Finds out which rules of an action match. In the order of [`ActionCase::ALL`].
+            /// Finds the jobs that are still as they were shown, and the rules that match them. In the order of [`ActionCase::ALL`].
             pub foresee: [String; ActionCase::ALL.len()],
             /// Finds the jobs for an action. In the order of [`ActionCase::ALL`].
             pub matching: [String; ActionCase::ALL.len()],

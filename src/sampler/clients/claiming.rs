@@ -1,4 +1,7 @@
 //! Tells a session that a worker keeps for its claims from one that's meant to end: that of one poll, or a pool's spare.
+//!
+//! A session is taken for a spare if it was idle for long, or if its client kept another. That doesn't apply while the server
+//! itself has ended a session, which PostgreSQL counts from version 14.
 
 use chrono::{DateTime, TimeDelta, Utc};
 

@@ -2,6 +2,9 @@
 //!
 //! The server shows only a session's last statement. A session that runs another statement right after either is
 //! therefore rarely recognized.
+//!
+//! A listener's channel is one of the queue's, or is named after its library. A client is an address, a role and an
+//! application name. Sessions that it loses together count once, unless each of them listened.
 
 use std::collections::{HashMap, VecDeque};
 

@@ -1,7 +1,8 @@
 //! Leaves connections for the application on a server behind a pooler.
 //!
 //! A pooler keeps its connection to a database when pgwake's session ends, so the limit on sessions doesn't
-//! protect the server.
+//! protect the server. Above the reserve, every database is read. Down to half of it, only those are read to which the role
+//! already has a connection. Below that, one database is read to go on counting, and the pooler can close the rest.
 
 use std::collections::HashMap;
 use std::time::Duration;

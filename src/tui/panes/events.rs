@@ -35,6 +35,13 @@ pub(super) fn list_about(page: &mut Page<'_>, name: &str) {
     page.list("Recent events", about, 10, |line| pieces(ui, line, &line.text));
 }
 
+pub(super) fn list_recent(page: &mut Page<'_>) {
+    let ui = page.ui;
+    page.list("Recent events", ui.app.world().log.newest().take(10), 10, |line| {
+        pieces(ui, line, &line.text)
+    });
+}
+
 /// Whether `text` has the whole name: `mail-1` isn't in `mail-12`.
 fn mentions(text: &str, name: &str) -> bool {
     let continues = |c: char| c.is_alphanumeric() || "-_./".contains(c);

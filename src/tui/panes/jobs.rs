@@ -42,7 +42,9 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     let all = causes(ui);
     let own = all.iter().filter(|cause| cause.types == 1 && cause.job_type == name);
     let cells = page.cells.saturating_sub(7);
-    page.list("Errors of this type only", own.clone(), 8, |cause| {
+    // A single cause would only repeat its example.
+    let is_one = own.clone().count() == 1 && own.clone().all(|cause| cause.example.is_some());
+    page.list("Errors of this type only", own.clone().filter(|_| !is_one), 8, |cause| {
         let text = fit_apart(&cause.cause, all.iter().map(|other| other.cause.as_str()), cells);
         let jobs = pad_left(&cause_jobs(ui, cause), 6);
         vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
@@ -55,7 +57,10 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     );
     events::list_about(page, name);
     if let Some(newest) = own.max_by_key(|cause| cause.newest()) {
-        add_example(page, newest, "Newest of these errors");
+        add_example(page, newest, if is_one { "Newest error" } else { "Newest of these errors" });
+    } else if let Some(error) = attempts.and_then(|all| all.of_type(name)?.outcomes.error.as_ref()) {
+        page.heading("Usual error");
+        page.text(error, Role::Text);
     }
     "Job type".to_owned()
 }
@@ -97,8 +102,13 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
     let ui = page.ui;
     let now = ui.app.server_now(ui.now);
     let when = |at| format!("{}, {}", ui.app.clock(at), ago((now - at).as_seconds_f64()));
-    page.text(if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause }, Role::Warn);
-    page.gap();
+    if cause.example.as_ref().is_none_or(|example| !example.contains(&cause.cause)) {
+        page.text(
+            if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause },
+            Role::Warn,
+        );
+        page.gap();
+    }
     let types = match cause.types {
         0 | 1 => cause.job_type.clone(),
         n => format!("{} and {}", cause.job_type, counted(n - 1, "other")),
@@ -106,7 +116,7 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
     let retrying =
         (cause.retrying > 0).then(|| format!("{} will run again", counted(cause.retrying, "job")));
     page.fields([
-        ("failed", format!("{} for good", counted(cause.jobs, "job"))),
+        (if cause.is_given_up() { "given up" } else { "failed" }, counted(cause.jobs, "job")),
         ("retrying", retrying.unwrap_or_default()),
         ("type", types),
         ("first", cause.first.map(when).unwrap_or_default()),

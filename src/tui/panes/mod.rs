@@ -89,12 +89,27 @@ fn describe(mut page: Page<'_>) -> (String, Rows) {
         List::Problems => app.selected_problem().map(|row| problems::problem(&mut page, row)),
         List::Queues => app.selected_row().map(|row| queues::row(&mut page, row)),
     };
-    if title.is_none() {
-        let is_gone = app.table(app.list()).selection.is_gone();
-        page.text(
-            if is_gone { "The selected row has left the list." } else { "No row is selected." },
-            Role::Dim,
-        );
+    let title = title.unwrap_or_else(|| without_row(&mut page));
+    (title, page.rows)
+}
+
+/// A list may be empty, and the room is better used for how the queue is doing.
+fn without_row(page: &mut Page<'_>) -> String {
+    let app = page.ui.app;
+    if app.table(app.list()).selection.is_gone() {
+        page.text("The selected row has left the list.", Role::Dim);
+        page.gap();
     }
-    (title.unwrap_or_else(|| "Details".to_owned()), page.rows)
+    let title = match app.problem_rows(page.ui.now).first() {
+        Some(worst) => problems::problem(page, worst),
+        None => {
+            let verdict = app.diagnosis(page.ui.now);
+            for part in verdict.detail.split(" · ") {
+                page.text(part, Role::Text);
+            }
+            verdict.headline
+        }
+    };
+    events::list_recent(page);
+    title
 }

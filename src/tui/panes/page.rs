@@ -85,8 +85,17 @@ impl<'a> Page<'a> {
                 let badge = Badge::of(finding.level_for(&judged), judged.is_pending());
                 let title = format!("{} {}", badge.symbol, finding.title_for(&judged));
                 self.text(&title, badge.role);
-                self.text(&judged.detail, Role::Text);
+                let error = judged.culprits.iter().find_map(|culprit| match culprit {
+                    Culprit::Failures { error, .. } => error.as_ref(),
+                    _ => None,
+                });
+                self.text(&without_error(&judged.detail, error), Role::Text);
             }
         }
     }
+}
+
+/// The evidence of a problem, for a page that shows its error in full.
+pub(super) fn without_error(evidence: &str, error: Option<&String>) -> String {
+    error.map_or_else(|| evidence.to_owned(), |error| evidence.replacen(&format!(": {error}"), "", 1))
 }

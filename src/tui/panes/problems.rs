@@ -2,13 +2,13 @@
 
 use std::collections::HashSet;
 
-use super::page::Page;
+use super::page::{Page, without_error};
 use crate::config::keys::Action;
-use crate::diagnosis::{Problem, Step, StuckJobs};
+use crate::diagnosis::{Problem, Said, Step, StuckJobs};
 use crate::model::{Holder, JobAction};
 use crate::text::{age, counted};
 use crate::tui::Role;
-use crate::tui::hints::{is_allowed, would_help};
+use crate::tui::hints::{is_allowed, key_label, would_help};
 use crate::tui::widgets::rows::key_hints;
 
 const MOST_JOBS: usize = 50;
@@ -27,11 +27,14 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     if summary.stuck.is_none() {
         page.text(&summary.damage, Role::Title);
     }
-    page.text(&summary.evidence, Role::Text);
+    page.text(&without_error(&summary.evidence, summary.error.as_ref()), Role::Text);
     page.gap();
     offer(page, row.finding.key(), None);
     if summary.step == Step::Retry {
         offer(page, Action::Job(JobAction::Retry), Some("retry these jobs, a few first"));
+    }
+    if app.problem_for(JobAction::GiveUp).is_some_and(|target| target.is_same(row)) {
+        offer(page, Action::Job(JobAction::GiveUp), Some("give up the waiting jobs of this problem"));
     }
     if let Some(stuck) = &summary.stuck {
         stuck_jobs(page, stuck);
@@ -43,9 +46,13 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         page.heading("Error");
         page.text(whole.unwrap_or(error), Role::Warn);
     }
+    let mut said = Said::of(&summary.evidence);
     for effect in &row.consequences {
         page.heading(&format!("As a result, {}", effect.summary.title));
-        page.text(&effect.summary.evidence, Role::Text);
+        page.text(
+            &said.rest_of(&without_error(&effect.summary.evidence, summary.error.as_ref())),
+            Role::Text,
+        );
     }
     if let Some(quieting) = app.finding_facts(page.ui.now).and_then(|facts| row.quieting(facts)) {
         page.heading("If this is normal");
@@ -68,7 +75,8 @@ fn offer(page: &mut Page<'_>, action: Action, words: Option<&str>) {
         && is_allowed(ui, binding)
         && would_help(ui, action)
     {
-        page.rows.push(key_hints(ui, &[(&ui.app.keys().key_text(action), words.unwrap_or(binding.help))]));
+        let key = binding.keys.first().map(key_label).unwrap_or_default();
+        page.rows.push(key_hints(ui, &[(&key, words.unwrap_or(binding.help))]));
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::{Problem, Stage, Step};
 use crate::model::{JobAction, Screen};
-use crate::tui::hints::{is_allowed, is_here, would_help};
+use crate::tui::hints::{is_allowed, is_here, key_label, would_help};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
@@ -30,7 +30,7 @@ impl Offer {
     /// An action without a key appears as its command in the palette.
     pub(super) fn pieces(self, ui: Ui<'_>) -> Vec<Piece> {
         let key = ui.app.keys().binding(self.action).and_then(|binding| binding.keys.first());
-        let key = key.map_or_else(|| format!(":{}", self.action.name()), ToString::to_string);
+        let key = key.map_or_else(|| format!(":{}", self.action.name()), key_label);
         let role = if self.needs_cursor { Role::Dim } else { Role::Key };
         let mut pieces = vec![ui.piece(key, role), ui.piece(format!(" {}", self.word), Role::Dim)];
         if self.with_release {
@@ -51,7 +51,7 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
         return None;
     }
     if ui.app.list() != List::Problems {
-        return toward_culprit(ui, row);
+        return from_anywhere(ui, row).or_else(|| toward_culprit(ui, row));
     }
     let look = Offer { needs_cursor: !is_selected, ..Offer::new(Action::Open, "look") };
     let action = match row.summary.step {
@@ -77,6 +77,21 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
     }
     let needs_cursor = ui.app.problem_for(action).is_none_or(|target| target.key() != row.key());
     Some(Offer { needs_cursor, ..Offer::new(Action::Job(action), action.word()) })
+}
+
+/// The key of the top row, which works from other lists unless their selected row takes it.
+fn from_anywhere(ui: Ui<'_>, row: &Problem) -> Option<Offer> {
+    let is_target = |action| ui.app.problem_for(action).is_some_and(|target| target.key() == row.key());
+    let action = match row.summary.step {
+        Step::Release if is_target(JobAction::Release) => RELEASE,
+        Step::Retry if is_target(JobAction::Retry) => Action::Job(JobAction::Retry),
+        Step::EndSession(pid) => {
+            let session = ui.app.session_of_problem()?.session()?;
+            return remedy(ui, row.summary.step, session.pid == pid);
+        }
+        _ => return None,
+    };
+    Some(Offer::new(action, ui.app.keys().binding(action)?.short)).filter(|_| works_here(ui, action))
 }
 
 /// The key of a step that changes no job, if it works on this queue.

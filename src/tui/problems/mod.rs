@@ -12,7 +12,7 @@ use super::state::Msg;
 use super::state::lists::List;
 use super::state::table::Row;
 use super::{Role, Ui};
-use crate::config::keys::Action;
+use crate::config::keys::{Action, Scope};
 use crate::diagnosis::Level;
 use crate::diagnosis::headline::describe_pauses;
 use crate::diagnosis::views::queue_row::QueueRow;
@@ -36,6 +36,10 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
         return LINES;
     }
     let mut line = Rect { y, height: 1, ..area };
+    if elsewhere.is_none() && is_new_to_demo(ui) {
+        draw_welcome(ui, buf, line);
+        return y + 1 - area.y;
+    }
     if !hidden.is_empty() {
         line = draw_more(ui, buf, line, &hidden, elsewhere.is_none());
     }
@@ -49,6 +53,25 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
         line = draw_offer(ui, buf, from(line, line.x + INDENT), offer);
     }
     y - area.y + u16::from(line.x > area.x)
+}
+
+/// Whether this is the demo, and nothing has happened in it yet.
+fn is_new_to_demo(ui: Ui<'_>) -> bool {
+    let app = ui.app;
+    app.offers(Scope::Demo)
+        && app.playing().is_none()
+        && !app.has_had_guide()
+        && app.problem_rows(ui.now).is_empty()
+}
+
+fn draw_welcome(ui: Ui<'_>, buf: &mut Buffer, line: Rect) {
+    let text = "   A live queue on a throwaway server.";
+    let mut line =
+        from(line, paint::draw_text(buf, line.x, line.y, line.width, text, ui.style(Role::Text)));
+    for offer in [Offer::new(Action::Faults, "breaks it"), Offer::new(Action::Lessons, "explains wake-ups")]
+    {
+        line = draw_offer(ui, buf, from(line, line.x + 2), offer);
+    }
 }
 
 fn entries(ui: Ui<'_>, columns: u16) -> Vec<Entry> {

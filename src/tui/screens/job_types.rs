@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
+use crate::diagnosis::TOTALS_RECENT_S;
 use crate::diagnosis::series::Curve;
 use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
 use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
@@ -11,12 +12,15 @@ use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::{Column, Row};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
-use crate::tui::widgets::reading::{empty_list, format_cap, row_role, whole_seconds, with_quality};
+use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
+use crate::tui::widgets::totals;
 use crate::tui::{Role, Ui};
 
 const BARS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
 /// Cells that a border needs besides its two texts.
 const BORDER: usize = 8;
+/// The rates are those of a minute, so a few seconds hardly change them.
+const RATES_ARE_STALE_S: f64 = 30.0;
 
 pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Types;
@@ -130,16 +134,7 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
         };
         pieces.push(ui.piece(text, Role::Accent));
     }
-    if let Some((seconds, is_old)) = backlog_age(ui) {
-        let role = if is_old { Role::Warn } else { Role::Dim };
-        match ready_then_and_now(ui, b) {
-            Some((then, now)) if !is_brief => {
-                pieces.push(ui.piece(format!(" · {} ready {}", count(then), ago(seconds)), role));
-                pieces.push(ui.piece(format!(", {} now", count(now)), role));
-            }
-            _ => pieces.push(ui.piece(ages_text(ui, seconds), role)),
-        }
-    }
+    pieces.extend(ages(ui, b));
     if !is_brief && let Some(done) = b.done.value().filter(|done| done.seen > 0) {
         let text = format!(" · times of the last {} done", counted(done.seen, "job"));
         pieces.push(ui.piece(text, Role::Dim));
@@ -158,25 +153,25 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     pieces
 }
 
-/// Dates the counts and the rates of the types, which are read less often than the totals.
-fn ages_text(ui: Ui<'_>, counted_s: f64) -> String {
-    let Some(at) = ui.app.sample().and_then(|sample| sample.activity.attempts.at()) else {
-        return format!(" · counted {}", ago(counted_s));
-    };
-    let rates_s = (ui.app.server_now(ui.now) - at).as_seconds_f64();
-    format!(" · counts {}, rates {:>3} old", whole_seconds(counted_s), whole_seconds(rates_s))
-}
-
-/// The ready jobs of all types that aren't paused, and the newer count of the sample, if the two differ.
-fn ready_then_and_now(ui: Ui<'_>, b: &Backlog) -> Option<(u64, u64)> {
-    let types = b.ready.value().filter(|ready| !ready.more)?.types.iter();
-    let then = types.filter(|of| ui.app.pause_of(&of.job_type).is_none()).map(|of| of.jobs).sum();
-    let ready = &ui.app.sample()?.counts.ready;
-    if ready.quality() != Quality::Exact {
-        return None;
+/// Dates the counts and the rates of the types, if they're stale or the tile has a newer count.
+fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
+    let mut pieces = Vec::new();
+    let (Some((seconds, is_old)), Some(sample)) = (backlog_age(ui), ui.app.sample()) else { return pieces };
+    let listed = b.ready.value().filter(|ready| !ready.more).map(|ready| ready.seen);
+    let total = totals::waiting(ui, JobState::Ready, &sample.counts.ready);
+    let differs = total.value().is_some_and(|total| *total > 0 && Some(*total) != listed);
+    if is_old || differs && seconds > TOTALS_RECENT_S {
+        pieces.push(
+            ui.piece(format!(" · counted {}", ago(seconds)), if is_old { Role::Warn } else { Role::Dim }),
+        );
     }
-    let now = *ready.current()?;
-    (then != now && now > 0).then_some((then, now))
+    if let Some(at) = sample.activity.attempts.at()
+        && (sample.taken_at - at).as_seconds_f64() > RATES_ARE_STALE_S
+    {
+        let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
+        pieces.push(ui.piece(format!(" · rates from {}", ago(seconds)), Role::Dim));
+    }
+    pieces
 }
 
 /// Jobs that can't be claimed, unknown states, and triggers that put rows into notifications.

@@ -5,6 +5,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 
 pub(super) use super::job_types::draw_types;
 use crate::config::keys::Action;
+use crate::diagnosis::TOTALS_RECENT_S;
 use crate::diagnosis::why_job_waits::is_growing;
 use crate::model::{Cause, Holder, JobRow, JobState, Reading};
 use crate::text::{ago, count, counted, fit, fit_apart};
@@ -12,7 +13,7 @@ use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Wrapped, filter_title};
 use crate::tui::widgets::reading::{
     cause_jobs, empty_list, format_cap, format_reading, title_note, whole_seconds,
 };
@@ -34,19 +35,9 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Causes;
     let mut title = vec![ui.piece("Why jobs failed", Role::Title)];
     title.extend(filter_title(ui, List::Causes));
-    if let Some(failed) = ui
-        .app
-        .sample()
-        .map(|s| &s.counts.failed)
-        .filter(|failed| failed.value().is_some_and(|n| *n > 0 || !failed.is_bound()))
-    {
-        let jobs = format_reading(ui, failed, |n| {
-            format!("{} job{}", failed.quality().digits(*n), if *n == 1 { "" } else { "s" })
-        });
-        let how = if failed.value() == Some(&0) { "" } else { " for good" };
-        title.push(ui.piece(format!(" · {}{how}", jobs.value), jobs.role));
-    }
     let all = ui.app.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |found| &found.causes);
+    let failed = ui.app.finding_facts(ui.now).map(|facts| facts.failed_total()).unwrap_or_default();
+    title.extend(failed_title(ui, &failed, all));
     let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
     if retrying > 0 {
         title.push(ui.piece(format!(" · {} to be retried", count(retrying)), Role::Text));
@@ -69,14 +60,16 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         title.push(ui.piece(text, Role::Accent));
     }
     title.extend(causes.filter(|c| c.value().is_some() && !c.is_current()).and_then(|c| title_note(ui, c)));
-    // The total in front is newer than the rows.
     if !all.is_empty()
+        && failed.value() != Some(&all.iter().map(|cause| cause.jobs).sum())
         && let Some(causes) = causes
         && causes.is_current()
         && let Some(at) = causes.at()
     {
         let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
-        title.push(ui.piece(format!(" · grouped {}", ago(seconds)), Role::Dim));
+        if seconds > TOTALS_RECENT_S {
+            title.push(ui.piece(format!(" · grouped {}", ago(seconds)), Role::Dim));
+        }
     }
     let border = if is_current { Role::Focus } else { Role::Border };
     let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
@@ -88,13 +81,39 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         _ => empty_list(causes, "no job has failed for good"),
     };
     let grid = Grid { list: List::Causes, columns: Cause::COLUMNS, rows: ui.app.causes(), empty };
-    grid.draw_marked(
-        ui,
-        buf,
-        inner,
-        |cause| ui.app.cause_mark(cause),
-        |cause, w| cause_row(ui, cause, all, w),
-    );
+    let look = Look {
+        mark: Some(&|cause| ui.app.cause_mark(cause)),
+        wrapped: Some(Wrapped { column: 1, text: |cause| &cause.cause, role: Role::Text }),
+    };
+    grid.draw_as(ui, buf, inner, look, |cause, w| cause_row(ui, cause, all, w));
+}
+
+/// ` · 49 failed for good · 500 given up`.
+fn failed_title(ui: Ui<'_>, failed: &Reading<u64>, causes: &[Cause]) -> Vec<Piece> {
+    let mut pieces = Vec::new();
+    let Some(&total) = failed.value().filter(|jobs| **jobs > 0 || !failed.is_bound()) else {
+        return pieces;
+    };
+    let sum = |is_given_up: bool| -> u64 {
+        causes.iter().filter(|cause| cause.is_given_up() == is_given_up).map(|cause| cause.jobs).sum()
+    };
+    let given_up = sum(true);
+    let is_cut =
+        ui.app.backlog().and_then(|backlog| backlog.causes.value()).is_some_and(|found| found.more);
+    if given_up > 0 && is_cut {
+        // Not all jobs were read, so the two can't be told apart.
+        let jobs = format_reading(ui, failed, |jobs| failed.quality().digits(*jobs));
+        return vec![ui.piece(format!(" · {} failed or given up", jobs.value), jobs.role)];
+    }
+    let own = total.saturating_sub(given_up);
+    if own > 0 || given_up == 0 {
+        let jobs = format_reading(ui, failed, |_| failed.quality().digits(own));
+        pieces.push(ui.piece(format!(" · {} failed for good", jobs.value), jobs.role));
+    }
+    if given_up > 0 {
+        pieces.push(ui.piece(format!(" · {} given up", count(given_up)), Role::Dim));
+    }
+    pieces
 }
 
 fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<Piece>> {
@@ -103,7 +122,7 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<P
     let since = cause.first.map_or_else(|| "—".to_owned(), |at| ui.app.clock(at));
     let last = match cause.newest() {
         None => ui.piece("—", Role::Unknown),
-        Some(_) if is_growing(cause, now) => ui.piece("still growing", Role::Warn),
+        Some(_) if is_growing(cause, now) && !cause.is_given_up() => ui.piece("still growing", Role::Warn),
         Some(at) => ui.piece(ago((now - at).as_seconds_f64()), Role::Dim),
     };
     let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
@@ -148,7 +167,15 @@ fn draw_jobs(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     title.push(ui.piece(" · Esc back", Role::Dim));
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
     let grid = Grid { list: List::Jobs, columns: JobRow::COLUMNS, rows: ui.app.jobs(), empty };
-    grid.draw_marked(ui, buf, inner, |job| ui.app.job_mark(job), |job, w| row(ui, job, w));
+    let look = Look {
+        mark: Some(&|job| ui.app.job_mark(job)),
+        wrapped: Some(Wrapped {
+            column: 5,
+            text: |job| job.error.as_deref().unwrap_or(""),
+            role: Role::Dim,
+        }),
+    };
+    grid.draw_as(ui, buf, inner, look, |job, w| row(ui, job, w));
 }
 
 /// `▶ running`, in the colour of the state.

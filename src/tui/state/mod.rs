@@ -14,10 +14,12 @@ mod dialogs;
 mod embedded_worker;
 mod hand_over;
 mod incoming;
+mod job_sets;
 mod jobs;
 mod lessons;
 mod listing;
 mod log;
+mod long_action;
 mod navigation;
 mod past;
 mod problems;
@@ -59,7 +61,7 @@ use crate::config::keys::{Key, Scope};
 use crate::diagnosis::headline::{self, Diagnosis, Inputs};
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Finding, FleetView, Judged, Problem};
-use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample};
+use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample, WorkerEvent};
 use dialogs::dialog::Dialog;
 use listing::lists::{List, TypeLine, WorkerLine, arrange};
 use listing::sessions::SessionLine;
@@ -123,6 +125,8 @@ pub struct App {
     screen: Screen,
     size: (u16, u16),
     dialog: Option<Dialog>,
+    /// The action on many jobs that runs behind the screen.
+    long_action: Option<long_action::LongAction>,
     /// Message in the footer, and when it appeared (monotonic).
     notice: Option<(String, Duration)>,
     /// Cursor, filter and sort order of each [`List`].
@@ -143,6 +147,8 @@ pub struct App {
     pace: Option<u64>,
     /// Demo only: the evidence for the fault whose guide is open.
     checklist: Option<lessons::checklist::Checklist>,
+    /// Demo only: whether a fault or a lesson was chosen.
+    has_had_guide: bool,
     pub theme: usize,
     /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,
@@ -227,6 +233,17 @@ impl App {
         self.screen == screen && !self.board.is_open
     }
 
+    /// Whether this message is worth a frame of its own. What comes with every job waits for the next sample's.
+    pub(crate) fn needs_frame_for(&self, msg: &Msg) -> bool {
+        let Msg::Event(event) = msg else { return true };
+        match &**event {
+            Event::Wake(_) | Event::Moments(_) | Event::Worker(WorkerEvent::Drained { .. }) => {
+                self.shows(Screen::WakeUps)
+            }
+            _ => true,
+        }
+    }
+
     pub fn dialog(&self) -> Option<&Dialog> {
         self.dialog.as_ref()
     }
@@ -239,6 +256,10 @@ impl App {
 
     pub fn playing(&self) -> Option<&Playing> {
         self.playing.as_ref()
+    }
+
+    pub(crate) fn has_had_guide(&self) -> bool {
+        self.has_had_guide
     }
 
     pub fn is_quitting(&self) -> bool {
@@ -262,13 +283,18 @@ impl App {
         match scope {
             Scope::Everywhere => true,
             Scope::Replay => self.playing.is_some(),
+            Scope::LongAction => self.long_action.is_some(),
             _ if self.board.is_open => false,
-            Scope::Types | Scope::Failed if self.list() == List::Problems => true,
-            Scope::Leases => matches!(self.screen, Screen::Overview | Screen::Leases | Screen::Workers),
+            Scope::Types if self.list() == List::Problems => true,
+            Scope::Leases => {
+                matches!(self.screen, Screen::Overview | Screen::Leases | Screen::Workers)
+                    || self.list() == List::Jobs
+            }
             Scope::Types => matches!(self.list(), List::Types | List::Causes | List::Jobs | List::Leases),
             Scope::Jobs => self.list() == List::Jobs,
-            Scope::Running => self.offers(Scope::Leases) || self.list() == List::Jobs,
-            Scope::Failed => matches!(self.list(), List::Types | List::Causes | List::Jobs),
+            Scope::Sets | Scope::Running | Scope::Failed => {
+                self.offers(Scope::Leases) || self.screen == Screen::Jobs
+            }
             Scope::OneJob => matches!(self.list(), List::Jobs | List::Leases),
             Scope::Sessions => self.screen == Screen::Sessions || self.session_of_problem().is_some(),
             Scope::WakeUps => self.screen == Screen::WakeUps,

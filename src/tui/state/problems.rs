@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use super::dialogs::start_operation;
+use super::job_sets::blamed_jobs;
 use super::listing::lists::{List, arrange};
 use super::listing::selection::Selection;
 use super::listing::sessions::SessionLine;
 use super::listing::table::Row;
-use super::{App, Screen, culprit, notice};
+use super::{App, Screen, culprit};
 use crate::config::keys::Action;
-use crate::diagnosis::{Problem, Step};
-use crate::model::{Intent, JobAction, JobMatch, Now};
+use crate::diagnosis::{Problem, Stage, Step};
+use crate::model::{JobAction, Now};
 
 impl App {
     /// The problems of the moment on the screen, worst first.
@@ -24,24 +24,48 @@ impl App {
         self.problem_lines.iter().find(|row| row.key() == *key)
     }
 
-    /// The session that the problem under the cursor offers to end.
-    pub(super) fn session_of_problem(&self) -> Option<&SessionLine> {
-        if self.list() != List::Problems {
-            return None;
-        }
-        let Step::EndSession(pid) = self.selected_problem()?.summary.step else { return None };
+    /// The worst problem, unless the cursor is among the problems. Its key works from every other list.
+    fn top_problem(&self) -> Option<&Problem> {
+        let is_elsewhere = self.list() != List::Problems && !self.board.is_open;
+        self.problem_lines.first().filter(|row| is_elsewhere && row.stage != Stage::Recovering)
+    }
+
+    /// Whether the key of `action` changes the jobs of the top problem, because the selected row has none for it.
+    pub(crate) fn goes_to_top_problem(&self, action: JobAction) -> bool {
+        let offers = |row: &Problem| match action {
+            JobAction::Release => row.summary.stuck.is_some() && !row.is_quiet(),
+            JobAction::Retry => row.summary.step == Step::Retry,
+            JobAction::GiveUp | JobAction::RunNow => false,
+        };
+        self.top_problem().is_some_and(offers) && !self.row_has(action)
+    }
+
+    /// The session that the problem under the cursor offers to end. On other lists than the sessions, that of the top one.
+    pub(crate) fn session_of_problem(&self) -> Option<&SessionLine> {
+        let row = match self.list() {
+            List::Problems => self.selected_problem()?,
+            List::Sessions => return None,
+            _ => self.top_problem()?,
+        };
+        let Step::EndSession(pid) = row.summary.step else { return None };
         self.sessions.iter().find(|line| line.session().is_some_and(|session| session.pid == pid))
     }
 
     /// The row that `action` would change: the selected one if it has such jobs, or else the first that shows this key.
     pub(crate) fn problem_for(&self, action: JobAction) -> Option<&Problem> {
+        if self.list() != List::Problems {
+            return self.top_problem().filter(|_| self.goes_to_top_problem(action));
+        }
         let selected = self.selected_problem()?;
         let step = match action {
             JobAction::Release if selected.summary.stuck.is_some() => return Some(selected),
             JobAction::Retry if selected.summary.failed.is_some() => return Some(selected),
             JobAction::Release => Step::Release,
             JobAction::Retry => Step::Retry,
-            _ => return None,
+            JobAction::GiveUp => {
+                return Some(selected).filter(|row| !row.is_quiet() && blamed_jobs(row).is_some());
+            }
+            JobAction::RunNow => return None,
         };
         self.problem_lines.iter().find(|row| row.summary.step == step)
     }
@@ -80,27 +104,5 @@ pub(super) fn yield_focus(app: &mut App, action: Action, now: Now) {
     if is_for_type {
         culprit::select_for_verdict(app, Action::Show(Screen::Jobs), now);
         app.table_mut(List::Types).selection.hold();
-    }
-}
-
-/// Asks the user to confirm `action` on the jobs of a problem.
-pub(super) fn act(app: &mut App, action: JobAction, now: Now) -> Option<Intent> {
-    if action == JobAction::Release && app.frozen.is_some() {
-        notice(app, "other workers may run these jobs by now; return to the present first", now);
-        return None;
-    }
-    let Some(only) = jobs_for(app, action) else {
-        notice(app, format!("the selected problem has no jobs to {}", action.word()), now);
-        return None;
-    };
-    start_operation::on_matching(app, action, only, now)
-}
-
-fn jobs_for(app: &App, action: JobAction) -> Option<JobMatch> {
-    let summary = &app.problem_for(action)?.summary;
-    if action == JobAction::Release {
-        Some(summary.stuck.as_ref()?.to_match())
-    } else {
-        summary.failed.clone()
     }
 }

@@ -20,10 +20,13 @@ use super::navigation::{
 };
 use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
-use super::{AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, problems};
-use crate::config::keys::{Action, Key};
+use super::{
+    AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, job_sets, long_action,
+    problems,
+};
+use crate::config::keys::{Action, Key, Scope};
 use crate::model::{
-    ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
+    ActionEvent, Embedded, Ending, Event, Fault, Intent, Link, Now, Operation, TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
@@ -182,6 +185,9 @@ fn choose_first_queue(app: &mut App) {
 }
 
 fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
+    if long_action::on_event(app, event, now) {
+        return;
+    }
     let is_shown = if let Some(Dialog::Operation(popup)) = &mut app.dialog {
         popup.answer(event);
         true
@@ -229,6 +235,12 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
     if key == Key::Ctrl('c') {
         return quit(app);
     }
+    if app.keys().lookup(key, |scope| app.offers(scope)) == Some(Action::StopAction)
+        && !matches!(key, Key::Char(_))
+    {
+        // It works from a dialog, too, unless it's a key that could be typed there.
+        return long_action::stop(app);
+    }
     if alert_list::on_key(app, key, now) {
         return None;
     }
@@ -242,7 +254,11 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
     if app.typing {
         return type_filter(app, key, now);
     }
-    let Some(action) = app.keys().lookup(key, |scope| app.offers(scope)) else {
+    let of_top_problem = || {
+        let action = app.keys().lookup(key, |scope| scope == Scope::Sets);
+        action.filter(|action| matches!(action, Action::Job(action) if app.goes_to_top_problem(*action)))
+    };
+    let Some(action) = app.keys().lookup(key, |scope| app.offers(scope)).or_else(of_top_problem) else {
         if app.board.is_open {
             return app
                 .keys()
@@ -315,9 +331,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
         Outcome::CloseAndSend(intent) => (true, Some(intent)),
         Outcome::OnJob(action) => {
             let Some(Dialog::Job(view)) = app.dialog.take() else { return None };
-            let facts = view.detail.as_ref().and_then(|d| d.found.value()).and_then(Option::as_ref);
-            let state = facts.and_then(|f| f.row.state);
-            return start_operation::on_job(app, action, view.queue, view.id, state, now);
+            return start_operation::on_job(app, action, *view, now);
         }
         Outcome::Run(item) => {
             app.dialog = None;
@@ -353,6 +367,7 @@ fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
         && let Operation::Jobs { queue, action, .. } = &preview.operation
     {
         app.world.log.under_way = Some(format!("{queue}: {} {}", action.word(), preview.target));
+        long_action::begin(app, preview);
     }
     if let Intent::StartWorker { queues } | Intent::TryOneJob { queues } = &intent {
         app.world.worker_queues.clone_from(queues);
@@ -391,10 +406,14 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::NextList => next_list(app),
         Action::Open => return open_selected(app, now),
         Action::Payload => return open_selected_job(app, true, now),
-        Action::Job(action) if app.list() == List::Problems => return problems::act(app, action, now),
-        Action::Job(action) => return start_operation::on_selected(app, action, now),
-        Action::ReleaseExpired => return start_operation::on_all(app, JobAction::Release, now),
-        Action::RetryAll => return start_operation::on_all(app, JobAction::Retry, now),
+        Action::Job(action) => {
+            return start_operation::on_jobs(app, action, job_sets::of_cursor(app, action), now);
+        }
+        Action::ReleaseExpired | Action::RetryAll | Action::GiveUpAll | Action::RunAllNow => {
+            let action = action.on_whole_list()?;
+            return start_operation::on_jobs(app, action, job_sets::of_list(app, action), now);
+        }
+        Action::StopAction => return long_action::stop(app),
         Action::Filter => app.typing = true,
         Action::Sort => sort_list(app, now),
         Action::Reverse => reverse_list(app, now),

@@ -9,7 +9,7 @@ use crate::text::pad_left;
 use crate::tui::{Role, Ui, paint};
 
 /// Cells for the labels of a scale.
-pub(in crate::tui) const SCALE: u16 = 6;
+pub(in crate::tui) const SCALE: u16 = 7;
 
 /// The next round number at or above `v`: 1, 2, 3, 4, 6 or 8 times a power of ten, at least 1.
 fn round_up(v: f64) -> f64 {
@@ -43,8 +43,14 @@ pub(in crate::tui) fn draw_columns(
         return;
     }
     let short = if top >= 1000.0 { format!("{:.0}k", top / 1e3) } else { format!("{top:.0}") };
-    for (y, label) in [(area.y, short.as_str()), (area.bottom() - 1, name)] {
-        let text = format!("{} ", pad_left(label, usize::from(SCALE) - 1));
+    // The tick is at the top of the band, and its name at the bottom.
+    for y in area.top()..area.bottom() {
+        let (label, axis) = match y {
+            _ if y + 1 == area.bottom() => (name, "│"),
+            _ if y == area.y => (short.as_str(), "┐"),
+            _ => ("", "│"),
+        };
+        let text = format!("{}{axis}", pad_left(label, usize::from(SCALE) - 1));
         paint::draw_text(buf, area.x, y, SCALE, &text, ui.style(Role::Dim));
     }
     let plot = Rect { x: area.x + SCALE, width: area.width - SCALE, ..area };

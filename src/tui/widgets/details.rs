@@ -78,7 +78,7 @@ fn job_keys(ui: Ui<'_>, view: &JobView, payload: &str) -> Vec<Piece> {
         list.push((key(Action::Payload), payload));
     }
     if ui.app.read_only().is_none() {
-        let fit = JobAction::ALL.into_iter().filter(|action| action.applies_to(state));
+        let fit = JobAction::ALL.into_iter().filter(|action| action.applies_by_id(state));
         list.extend(fit.map(|action| (key(Action::Job(action)), action.word())));
     }
     list.extend([("j k".to_owned(), "scroll"), ("Esc".to_owned(), "back")]);

@@ -48,11 +48,7 @@ fn values(columns: &[Column]) -> Vec<Option<f64>> {
 }
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let title = [
-        ui.piece("Waiting jobs", Role::Title),
-        ui.piece(" · done and failed per second", Role::Dim),
-        ui.piece(" · ▲ alert ◆ action", Role::Dim),
-    ];
+    let title = [ui.piece("Jobs over time", Role::Title), ui.piece(" · ▲ alert ◆ action", Role::Dim)];
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     let curves = [Curve::Ready, Curve::Done, Curve::Failed].map(|curve| columns(ui, curve, inner));
     draw_axis(ui, buf, inner, &curves);
@@ -64,7 +60,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     draw_waiting(ui, buf, backlog, waiting);
     let top = scale(&done).max(scale(&failed));
     let bars: Vec<_> = done.into_iter().map(|rate| (rate, Role::Done)).collect();
-    draw_columns(ui, buf, of_done, ("done", top), &bars);
+    draw_columns(ui, buf, of_done, ("done/s", top), &bars);
     draw_failed(ui, buf, of_failed, failed, top);
 }
 
@@ -84,7 +80,7 @@ fn draw_failed(ui: Ui<'_>, buf: &mut Buffer, area: Rect, failed: Vec<Option<f64>
         Some(rate) if rate > 0.0 => (Some(rate.max(least)), Role::Failed),
         _ => (value, Role::Dim),
     });
-    draw_columns(ui, buf, area, ("fail", top), &bars.collect::<Vec<_>>());
+    draw_columns(ui, buf, area, ("fail/s", top), &bars.collect::<Vec<_>>());
 }
 
 /// Marks the columns in which an alert fired or ended, or somebody acted. In a shared column, the action shows.

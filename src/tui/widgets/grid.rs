@@ -7,8 +7,9 @@ use ratatui::layout::Rect;
 use ratatui::symbols::scrollbar::Set;
 use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget};
 
+use super::column_widths::{CURSOR, Layout, lay_out};
 use crate::diagnosis::Level;
-use crate::text::{count, pad_left, width};
+use crate::text::{count, fit_middle, pad_left, width, wrap};
 use crate::tui::paint::{self, Piece, level_symbol, shorten};
 use crate::tui::state::Msg;
 use crate::tui::state::lists::List;
@@ -16,58 +17,37 @@ use crate::tui::state::selection::Selection;
 use crate::tui::state::table::{Column, Row, Table};
 use crate::tui::{Role, Ui};
 
-/// Width of each column; 0 if it is hidden.
-fn column_widths<R>(
-    columns: &[Column<R>],
-    room: usize,
-    is_wanted: impl Fn(&Column<R>) -> bool,
-) -> Vec<usize> {
-    let mut out = vec![0; columns.len()];
-    let mut by_rank: Vec<usize> = (0..columns.len()).filter(|i| is_wanted(&columns[*i])).collect();
-    by_rank.sort_by_key(|i| (columns[*i].rank, *i));
-    // 2 cells for the cursor; the last column needs no gap
-    let room = (room + 1).saturating_sub(2);
-    let mut used = 0;
-    for i in by_rank {
-        let need = columns[i].cells + 1;
-        if columns[i].rank == 0 || used + need <= room {
-            out[i] = columns[i].cells;
-            used += need;
-        }
-    }
-    for _ in used..room {
-        let can_grow = |i: &usize| out[*i] > 0 && out[*i] < columns[*i].most;
-        let least = (0..out.len()).filter(can_grow).min_by_key(|i| out[*i] - columns[*i].cells);
-        let Some(i) = least else { break };
-        out[i] += 1;
-    }
-    out
+/// A column whose text goes on in further lines, as long as the list has rows to spare.
+pub(in crate::tui) struct Wrapped<R> {
+    pub column: usize,
+    pub text: fn(&R) -> &str,
+    pub role: Role,
 }
 
-/// Widens the columns whose text is cut: first into the free room, then into what other columns don't need.
-fn widen_cut_columns<R>(columns: &[Column<R>], widest: &[usize], widths: &mut [usize], room: usize) {
-    let mut needs = widths.to_vec();
-    for ((need, column), widest) in needs.iter_mut().zip(columns).zip(widest) {
-        if *need > 0 && column.text.is_some() {
-            *need = width(column.head).max(*widest);
+impl<R> Wrapped<R> {
+    /// For each row, its text in the lines that it gets. Empty for a row of one line. The first rows are served first.
+    fn lines(&self, rows: &[&R], cells: usize, mut spare: usize) -> Vec<Vec<String>> {
+        let mut all = Vec::new();
+        for row in rows {
+            let text = (self.text)(row);
+            let mut lines =
+                if spare > 0 && cells > 0 && width(text) > cells { wrap(text, cells) } else { Vec::new() };
+            if lines.len() > spare + 1 {
+                let rest = lines.split_off(spare).join(" ");
+                lines.push(fit_middle(&rest, cells));
+            }
+            spare -= lines.len().saturating_sub(1);
+            all.push(lines);
         }
-    }
-    let used: usize = widths.iter().filter(|cells| **cells > 0).map(|cells| cells + 1).sum();
-    let mut free = (room + 1).saturating_sub(used + usize::from(CURSOR));
-    while let Some(cut) = (0..widths.len()).filter(|i| widths[*i] < needs[*i]).min_by_key(|i| widths[*i]) {
-        if free > 0 {
-            free -= 1;
-        } else {
-            let roomy = (0..widths.len()).filter(|i| widths[*i] > needs[*i]);
-            let Some(roomiest) = roomy.max_by_key(|i| widths[*i] - needs[*i]) else { return };
-            widths[roomiest] -= 1;
-        }
-        widths[cut] += 1;
+        all
     }
 }
 
-/// Cells of the cursor and the gap after it.
-const CURSOR: u16 = 2;
+/// What a list has besides its cells.
+pub(in crate::tui) struct Look<'a, R> {
+    pub mark: Option<Mark<'a, R>>,
+    pub wrapped: Option<Wrapped<R>>,
+}
 
 /// Says how sick a row is.
 type Mark<'a, R> = &'a dyn Fn(&R) -> Option<Level>;
@@ -91,7 +71,7 @@ impl<R: Row> Grid<'_, R> {
         inner: Rect,
         cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
     ) {
-        self.draw_rows(ui, buf, inner, None, cells);
+        self.draw_as(ui, buf, inner, Look { mark: None, wrapped: None }, cells);
     }
 
     /// Draws the list with a mark before each sick row.
@@ -103,15 +83,15 @@ impl<R: Row> Grid<'_, R> {
         mark: impl Fn(&R) -> Option<Level>,
         cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
     ) {
-        self.draw_rows(ui, buf, inner, Some(&mark), cells);
+        self.draw_as(ui, buf, inner, Look { mark: Some(&mark), wrapped: None }, cells);
     }
 
-    fn draw_rows(
+    pub(in crate::tui) fn draw_as(
         self,
         ui: Ui<'_>,
         buf: &mut Buffer,
         inner: Rect,
-        mark_of: Option<Mark<'_, R>>,
+        Look { mark: mark_of, wrapped }: Look<'_, R>,
         cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
     ) {
         if inner.height < 2 || inner.width < 4 {
@@ -120,9 +100,8 @@ impl<R: Row> Grid<'_, R> {
         let table = ui.app.table(self.list);
         let indent = u16::from(mark_of.is_some());
         let body = Rect { x: inner.x + indent, width: inner.width - indent, ..inner };
-        let mut widths = column_widths(self.columns, body.width.into(), |c| table.shows_column(c.head));
-        widen_cut_columns(self.columns, &table.widest, &mut widths, body.width.into());
-        self.draw_heads(ui, buf, body, &widths);
+        let Layout { widths, gap } = lay_out(self.columns, table, body.width.into());
+        self.draw_heads(ui, buf, body, &widths, gap);
         if self.rows.is_empty() {
             let (text, role) = match ui.app.table(self.list).filter.as_str() {
                 "" => self.empty,
@@ -145,8 +124,13 @@ impl<R: Row> Grid<'_, R> {
             // draw the scrollbar on the frame, past the padding
             bar.style(ui.style(Role::Dim)).render(Rect { width: area.width + 2, ..area }, buf, &mut at);
         }
+        let spare = rows.saturating_sub(len);
+        let wrapped =
+            wrapped.filter(|_| spare > 0).map(|it| (it.lines(&self.rows, widths[it.column], spare), it));
+        let mut y = area.y;
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
-            let y = inner.y + 1 + (i - top) as u16;
+            let lines = wrapped.as_ref().map_or(&[][..], |(lines, _)| &lines[i]);
+            let height = lines.len().max(1) as u16;
             let at_cursor = i == selection.row();
             let selected = at_cursor && selection.key().is_some();
             let mark = match (selected, at_cursor && selection.is_gone()) {
@@ -163,22 +147,36 @@ impl<R: Row> Grid<'_, R> {
             let cells = cells(row, &widths);
             // a single cell spans all columns
             let whole = [usize::from(inner.width)];
-            for (cell, w) in cells.iter().zip(if cells.len() == 1 { &whole[..] } else { &widths }) {
+            for (at, (cell, w)) in
+                cells.iter().zip(if cells.len() == 1 { &whole[..] } else { &widths }).enumerate()
+            {
                 let Ok(w) = u16::try_from(*w) else { break };
                 if w == 0 {
                     continue;
                 }
                 let room = w.min(inner.right().saturating_sub(x));
-                paint::draw_line(buf, x, y, room, cell);
-                x = x.saturating_add(w + 1).min(inner.right());
+                match wrapped.as_ref().filter(|(_, it)| it.column == at && !lines.is_empty()) {
+                    Some((_, it)) => {
+                        for (y, line) in (y..).zip(lines) {
+                            paint::draw_text(buf, x, y, room, line, ui.style(it.role));
+                        }
+                    }
+                    None => _ = paint::draw_line(buf, x, y, room, cell),
+                }
+                x = x.saturating_add(w + gap).min(inner.right());
             }
+            let own = Rect::new(inner.x, y, inner.width, height);
             if selected {
-                paint::select(ui, buf, Rect::new(inner.x, y, inner.width, 1));
+                paint::select(ui, buf, own);
             }
+            if wrapped.is_some() {
+                ui.zones.borrow_mut().add(own, Msg::Row { list: self.list, row: i, top });
+            }
+            y += height;
         }
     }
 
-    fn draw_heads(&self, ui: Ui<'_>, buf: &mut Buffer, inner: Rect, widths: &[usize]) {
+    fn draw_heads(&self, ui: Ui<'_>, buf: &mut Buffer, inner: Rect, widths: &[usize], gap: u16) {
         let Table { sort: by, reverse, .. } = *ui.app.table(self.list);
         let mut x = inner.x + 2;
         for (i, (c, w)) in self.columns.iter().zip(widths).enumerate().filter(|(_, (_, w))| **w > 0) {
@@ -194,7 +192,7 @@ impl<R: Row> Grid<'_, R> {
             if c.value.is_some() {
                 ui.zones.borrow_mut().add(Rect::new(x, inner.y, cells, 1), Msg::Head(self.list, i));
             }
-            x = x.saturating_add(*w as u16 + 1).min(inner.right());
+            x = x.saturating_add(*w as u16 + gap).min(inner.right());
         }
         // name the sort column here if it is hidden at this width
         let hidden = by.filter(|at| widths.get(*at).is_none_or(|w| *w == 0));
@@ -236,27 +234,9 @@ pub(in crate::tui) fn marked_role(ui: Ui<'_>, mark: Option<Level>, usual: Role) 
 
 /// A text cell. Text that's too long is shortened in the middle.
 pub(in crate::tui) fn text_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {
-    vec![ui.piece(crate::text::fit_middle(text, cells), role)]
+    vec![ui.piece(fit_middle(text, cells), role)]
 }
 
 pub(in crate::tui) fn right_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {
     vec![ui.piece(pad_left(&shorten(text, cells), cells), role)]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tui::state::table::{fixed, growing};
-
-    const COLUMNS: [Column<()>; 3] =
-        [growing("name", 8, 20, 0), fixed("held", 5, true, 1), fixed("age", 6, true, 2)];
-
-    #[test]
-    fn columns_hide_by_rank_and_text_takes_the_rest() {
-        assert_eq!(column_widths(&COLUMNS, 12, |_| true), [10, 0, 0]);
-        assert_eq!(column_widths(&COLUMNS, 18, |_| true), [10, 5, 0]);
-        assert_eq!(column_widths(&COLUMNS, 26, |_| true), [11, 5, 6]);
-        assert_eq!(column_widths(&COLUMNS, 99, |_| true), [20, 5, 6]);
-        assert_eq!(column_widths(&COLUMNS, 0, |_| true), [8, 0, 0]);
-    }
 }

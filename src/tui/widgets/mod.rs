@@ -2,6 +2,7 @@
 
 pub(super) mod alerts;
 pub(super) mod chart;
+mod column_widths;
 pub(super) mod command_palette;
 pub(super) mod details;
 pub(super) mod dialog;

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::lease::{held_and_usual, held_text, last_claim_text, worker_state};
 use super::rows::{Rows, field, key_hints, plain_text, push_field, push_wrapped};
 use crate::model::{JobAction, JobMatch, Operation, Preview, Which};
-use crate::text::{count, counted};
+use crate::text::fit;
 use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
 
@@ -16,7 +16,10 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
     let mut keys = vec![("Esc", "back")];
     if let Some(p) = &popup.preview {
         push_wrapped(ui, &mut rows, &p.target, Role::Title, cells);
-        push_wrapped(ui, &mut rows, &p.effect, Role::Text, cells);
+        // The way back matters more now.
+        if popup.undo.is_none() {
+            push_wrapped(ui, &mut rows, &p.effect, Role::Text, cells);
+        }
         rows.push(Vec::new());
         if popup.shows_sql {
             push_wrapped(ui, &mut rows, &p.sql, Role::Accent, cells);
@@ -44,8 +47,11 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
                     }
                 }
             }
+            if popup.phase == Phase::Asking && !p.command.is_empty() {
+                push_field(ui, &mut rows, "command", &fit(&p.command, cells * 3), Role::Dim, cells);
+            }
         }
-        if popup.phase == Phase::Asking {
+        if popup.phase == Phase::Asking && popup.narrowing.is_none() {
             for warning in &p.warnings {
                 push_wrapped(ui, &mut question, &format!("▲ {warning}"), Role::Warn, cells);
             }
@@ -63,6 +69,12 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
         if popup.completion().is_some() {
             keys.insert(0, ("→", "complete it"));
         }
+        if popup.can_narrow() {
+            keys.insert(keys.len() - 1, ("/", "narrow by time added"));
+        }
+        if popup.undo.is_some() || popup.phase == Phase::Asking && !p.command.is_empty() {
+            keys.insert(keys.len() - 1, ("Ctrl-Y", "copy"));
+        }
         if !p.sql.is_empty() {
             keys.insert(keys.len() - 1, ("Tab", if popup.shows_sql { "facts" } else { "SQL" }));
         }
@@ -70,25 +82,38 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
     match &popup.phase {
         Phase::Asking => {}
         Phase::Loading => question.push(plain_text(ui, "loading, nothing is changed yet …")),
-        Phase::Running { jobs, stopping } => {
-            let of = popup.preview.as_ref().map_or(0, |p| p.jobs.len() as u64);
-            let text = match (of, stopping) {
-                (_, false) if !popup.step.is_empty() => popup.step.clone(),
-                (_, true) => format!("stopping after this batch, {} done …", counted(*jobs, "job")),
-                (0 | 1, _) => "sent, waiting for the server …".to_owned(),
-                (_, false) => format!("{} of {} …", count(*jobs), counted(of, "job")),
-            };
-            question.push(plain_text(ui, text));
-            let can_stop = popup.preview.as_ref().is_some_and(Preview::can_be_stopped) && !stopping;
-            keys = vec![("Esc", if can_stop { "stop" } else { "close" })];
+        Phase::Running { .. } => {
+            question.push(plain_text(ui, "sent, waiting for the server …"));
+            keys = vec![("Esc", "close")];
         }
         Phase::Over { ok, text } => {
             let (mark, role) = if *ok { ("✔", Role::Ok) } else { ("▲", Role::Warn) };
             push_wrapped(ui, &mut question, &format!("{mark} {text}"), role, cells);
+            if let Some(undo) = &popup.undo {
+                question.push(plain_text(ui, "To undo this, run:"));
+                push_wrapped(ui, &mut question, undo, Role::Accent, cells);
+            }
             if popup.may_try_again() {
                 keys.insert(0, ("r", "try again"));
             }
         }
+    }
+    if let Some(typed) = &popup.narrowing {
+        push_wrapped(
+            ui,
+            &mut question,
+            "Such as 15m, 03:14, 03:14..03:20 or ..03:14. Empty: all.",
+            Role::Dim,
+            cells,
+        );
+        question.push(vec![
+            ui.piece("Only jobs added since: ", Role::Text),
+            ui.piece(format!("{typed}▏"), Role::Accent),
+        ]);
+        keys = vec![("Enter", "count them"), ("Esc", "back")];
+    }
+    if let Some(complaint) = &popup.complaint {
+        push_wrapped(ui, &mut question, &format!("▲ {complaint}"), Role::Warn, cells);
     }
     question.push(key_hints(ui, &keys));
     rows.truncate(room.saturating_sub(question.len()));
@@ -106,7 +131,7 @@ fn longest_hold(ui: Ui<'_>, preview: &Preview) -> Option<String> {
     let now = queue.server_time(ui.now.mono)?;
     let ids: HashSet<&String> = match which {
         Which::Job(id) => HashSet::from([id]),
-        Which::All(_) => preview.jobs.iter().map(|job| &job.id).collect(),
+        Which::All(_) | Which::Listed(_) => preview.jobs.iter().map(|job| &job.id).collect(),
     };
     let leases: Vec<_> =
         facts.sample.leases.current()?.iter().filter(|lease| ids.contains(&lease.id)).collect();

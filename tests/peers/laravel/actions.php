@@ -36,6 +36,16 @@ function release_case(string $name, DatabaseJob $job, int $runs, array $more = [
     ]);
 }
 
+function give_up_case(string $name, Send $job, array $more = []): array
+{
+    $id = (string) Queue::push($job);
+    $uuid = json_decode(DB::table('jobs')->find($id)->payload)->uuid;
+    return action_case('give-up', $name, $id, [$uuid => $more ? 1 : 0], $more ?: [
+        'library' => [['fail', $id]],
+        'differs' => ['failed_jobs.exception' => 'pgwake names the person, and has no stack trace'],
+    ]);
+}
+
 function arrange(): array
 {
     migrate();
@@ -49,6 +59,8 @@ function arrange(): array
         action_case('retry', 'three tries', $thrice, [$thrice => 1], $retried($thrice)),
         action_case('retry', 'a deadline', $late, [$late => 0], ['code' => 1, 'says' => 'retryUntil']),
         action_case('retry', 'elsewhere', $elsewhere, [$elsewhere => 0], ['code' => 1, 'says' => 'connection']),
+        give_up_case('waiting', new Send()),
+        give_up_case('in a chain', (new Send())->chain([new Send()]), ['code' => 1, 'says' => 'chain']),
         release_case('tries are left', $live, 1),
         release_case('no try is left', $last, 0, ['says' => 'no tries are left']),
         release_case('expired', $expired, 1, [
@@ -72,9 +84,16 @@ function operate(string $calls): void
     foreach (json_decode($calls) as [$call, $id]) {
         if ($call === 'retry') {
             artisan('queue:retry', ['id' => [$id]]);
+            continue;
+        }
+        $row = new DatabaseJobRecord(DB::table('jobs')->find($id));
+        $job = new DatabaseJob(app(), Queue::connection(), $row, 'database', $row->queue);
+        if ($call === 'fail') {
+            // A worker logs the failure when it gets the event.
+            $job->fail($error = new \RuntimeException('given up'));
+            app('queue.failer')->log('database', $job->getQueue(), $job->getRawBody(), $error);
         } else {
-            $row = new DatabaseJobRecord(DB::table('jobs')->find($id));
-            (new DatabaseJob(app(), Queue::connection(), $row, 'database', $row->queue))->release();
+            $job->release();
         }
     }
 }

@@ -3,6 +3,7 @@
 
 namespace Peer;
 
+use Illuminate\Bus\Queueable;
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Application;
@@ -18,6 +19,7 @@ require __DIR__.'/../peer_kit.php';
 class Send implements ShouldQueue
 {
     use InteractsWithQueue;
+    use Queueable;
 
     public function __construct(public int $tries = 3, public ?int $retryUntil = null)
     {

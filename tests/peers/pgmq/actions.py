@@ -13,18 +13,25 @@ async def arrange(_version):
     await migrate()
     client = queue()
     read = str(client.send("mail", {}))
-    client.read("mail", vt=3600)
+    held = str(client.send("mail", {"n": 2}))
+    client.read("mail", vt=3600, qty=2)
     cases = [
         case("release", "set_vt", "read once", read, 1, pgwake=["release", "--live", read]),
         case("run-now", "set_vt", "delayed", str(client.send("mail", {}, delay=3600)), 1),
+        case("give-up", "archive", "visible", str(client.send("mail", {"n": 1})), 0),
+        case("give-up", "archive", "being read", held, 0, pgwake=["give-up", "--live", held]),
     ]
-    return {"cases": cases, "owners": {"q_mail": {"job": "t.msg_id", "order": "t.msg_id"}}, "differs": {}}
+    owner = {"job": "t.msg_id", "order": "t.msg_id"}
+    return {"cases": cases, "owners": {"q_mail": owner, "a_mail": owner}, "differs": {}}
 
 
 async def operate(calls):
     client = queue()
     for call in json.loads(calls):
-        client.set_vt("mail", int(call["job"]), 0)
+        if call["call"] == "archive":
+            client.archive("mail", int(call["job"]))
+        else:
+            client.set_vt("mail", int(call["job"]), 0)
     return {}
 
 

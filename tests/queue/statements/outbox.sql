@@ -955,7 +955,7 @@ select * from did where (select count(set_config('search_path', current_setting(
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token, (t."locked_by")::text as pgwake_holder,
          (t."locked_until")::timestamptz as pgwake_until, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as pgwake_due, (t."attempts"::int8)::int8 as pgwake_attempts, coalesce((t."topic")::text, '') as pgwake_kind, null::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "pgwake"."outbox" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') = any ($2::text[])
     and coalesce(((t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) or (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())), false)
@@ -971,8 +971,32 @@ with pgwake_found as materialized (
   select $6, 'give up', $5, $7, $8, g.pgwake_id, g.pgwake_kind, 'PENDING', g.pgwake_due, g.pgwake_attempts from target g where g.pgwake_id in (select id from freed)
 ), woke as (select 1 where false)
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
+where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
+
+-- give_up_running
+with pgwake_found as materialized (
+  select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token, (t."locked_by")::text as pgwake_holder,
+         (t."locked_until")::timestamptz as pgwake_until, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as pgwake_due, (t."attempts"::int8)::int8 as pgwake_attempts, coalesce((t."topic")::text, '') as pgwake_kind, null::text as pgwake_queue,
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
+  from "pgwake"."outbox" t
+  where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') = any ($2::text[])
+    and coalesce(((t."status" = 'PROCESSING')), false)
+  for update of t skip locked
+), target as materialized (
+  select * from pgwake_found where pgwake_skip is null
+), freed as (
+  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'FAILED', "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), '')
+  from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
+  returning g.pgwake_id as id
+), noted as (
+  insert into pgwake.actions (operator, action, how, reason, ledger, job_id, job_type, state_was, run_at_was, attempts_was)
+  select $6, 'give up', $5, $7, $8, g.pgwake_id, g.pgwake_kind, 'PROCESSING', g.pgwake_due, g.pgwake_attempts from target g where g.pgwake_id in (select id from freed)
+), woke as (select 1 where false)
+select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
 
 -- inconsistent
@@ -1332,22 +1356,67 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8)) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
 union all
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8)) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+  ) j limit $1) b
+) s
+where fits or n >= $1;
+
+-- match_give_up_running
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
+from (
+  select b.*, row_number() over () as n, coalesce(
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
+  from (select * from (
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
+     from "pgwake"."outbox" t where (t."status" = 'PROCESSING')
+       and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
+       and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
+       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1369,16 +1438,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (t."last_error"::text like 'given up by %')
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8)) order by t."id" limit $1)
+       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1400,16 +1474,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and ($7::bool or (t."locked_until") <= now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8)) order by t."locked_until", t."id" limit $1)
+       and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1431,16 +1510,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (t."last_error"::text like 'given up by %') is not true
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8)) order by t."id" limit $1)
+       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1462,16 +1546,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
+            left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8)) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and ($11::text is null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1646,7 +1735,7 @@ limit $2;
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token, (t."locked_by")::text as pgwake_holder,
          (t."locked_until")::timestamptz as pgwake_until, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as pgwake_due, (t."attempts"::int8)::int8 as pgwake_attempts, coalesce((t."topic")::text, '') as pgwake_kind, null::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "pgwake"."outbox" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') = any ($2::text[])
     and coalesce(((t."status" = 'PROCESSING')), false) and ($3::bool or (t."locked_until") <= now())
@@ -1668,8 +1757,8 @@ with pgwake_found as materialized (
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
 
 -- remove
@@ -1753,7 +1842,7 @@ limit $2;
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token, (t."locked_by")::text as pgwake_holder,
          (t."locked_until")::timestamptz as pgwake_until, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as pgwake_due, (t."attempts"::int8)::int8 as pgwake_attempts, coalesce((t."topic")::text, '') as pgwake_kind, null::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "pgwake"."outbox" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') = any ($2::text[])
     and coalesce(((t."status" = 'FAILED')), false)
@@ -1775,15 +1864,15 @@ with pgwake_found as materialized (
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
 
 -- run_now
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token, (t."locked_by")::text as pgwake_holder,
          (t."locked_until")::timestamptz as pgwake_until, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as pgwake_due, (t."attempts"::int8)::int8 as pgwake_attempts, coalesce((t."topic")::text, '') as pgwake_kind, null::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "pgwake"."outbox" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') = any ($2::text[])
     and coalesce(((t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())), false)
@@ -1805,8 +1894,8 @@ with pgwake_found as materialized (
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
 
 -- running_by_type

@@ -565,7 +565,7 @@ from unnest($1::text[]) pgwake_followed(id), lateral (
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
          (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
     and coalesce(((t.state = 'available' and t.scheduled_at <= now()) or (t.state = 'scheduled') or (t.state = 'retryable') or (t.state = 'available' and t.scheduled_at > now())), false)
@@ -579,15 +579,15 @@ metadata = t.metadata || jsonb_build_object('cancel_attempted_at', now())
   returning g.pgwake_id as id
 ), woke as (select 1 where false)
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- give_up_blocked
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
          (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
     and coalesce(((t.state = 'pending')), false)
@@ -601,8 +601,8 @@ metadata = t.metadata || jsonb_build_object('cancel_attempted_at', now())
   returning g.pgwake_id as id
 ), woke as (select 1 where false)
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- job
@@ -1045,34 +1045,51 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1094,16 +1111,57 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'pending')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) limit $1)
+  ) j limit $1) b
+) s
+where fits or n >= $1;
+
+-- match_give_up_running
+select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
+from (
+  select b.*, row_number() over () as n, coalesce(
+    $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
+  from (select * from (
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
+     from "public"."river_job" t where (t.state = 'running')
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1125,16 +1183,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running') and ($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8)) limit $1)
+       and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1156,16 +1219,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'discarded')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1187,16 +1255,21 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'cancelled')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1218,28 +1291,41 @@ select id, place, version, fits, n >= $1, state, case when fits and $6::text is 
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (s.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) end,
+       kind, added
 from (
   select b.*, row_number() over () as n, coalesce(
     $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+            left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8)) order by (t.scheduled_at) limit $1)
+       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and ($11::text is null) order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1276,7 +1362,7 @@ limit $2;
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
          (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
-         null::int as pgwake_skip, case when (t.metadata ? 'cancel_attempted_at') then 0 when (t.attempt >= t.max_attempts) then 1 end as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, case when (t.metadata ? 'cancel_attempted_at') then 0 when (t.attempt >= t.max_attempts) then 1 end as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
     and coalesce(((t.state = 'running')), false) and ($3::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
@@ -1303,8 +1389,8 @@ metadata = t.metadata || jsonb_build_object('river:rescue_count',
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- repeats
@@ -1355,7 +1441,7 @@ limit $2;
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
          (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
     and coalesce(((t.state = 'discarded')), false)
@@ -1375,15 +1461,15 @@ max_attempts = case when t.attempt = t.max_attempts then t.max_attempts + 1 else
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- retry_cancelled
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
          (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
     and coalesce(((t.state = 'cancelled')), false)
@@ -1403,15 +1489,15 @@ max_attempts = case when t.attempt = t.max_attempts then t.max_attempts + 1 else
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- run_now
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
          (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due, (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
-         null::int as pgwake_skip, null::int as pgwake_outcome
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
   from "public"."river_job" t
   where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
     and coalesce(((t.state = 'scheduled') or (t.state = 'retryable') or (t.state = 'available' and t.scheduled_at > now())), false)
@@ -1431,8 +1517,8 @@ max_attempts = case when t.attempt = t.max_attempts then t.max_attempts + 1 else
   ) w where $4::bool
 )
 select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),
-       array(select pgwake_skip from pgwake_found where pgwake_skip is not null),
-       array(select pgwake_outcome from pgwake_found where pgwake_skip is null and pgwake_outcome is not null)
+       array(select pgwake_version from pgwake_found),
+       array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
 
 -- running_by_type

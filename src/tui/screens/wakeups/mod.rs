@@ -8,6 +8,7 @@ mod waits;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::tui::widgets::flow;
 use crate::tui::{Role, Ui, paint};
 use lanes::{Lanes, Window};
 
@@ -16,6 +17,9 @@ const NAME: usize = 14;
 /// Rows for the steps of one job, with their frame.
 const ONE_JOB: u16 = 5 + 2;
 const FRAME: u16 = 2;
+const NO_STEPS: u16 = FRAME + 2;
+/// The fewest rows for a chart.
+const CHART: u16 = 9;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let guide = ui.app.world().guide.as_ref().map(|(guide, _)| guide);
@@ -35,7 +39,13 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let height = (lanes.rows_within((least + spare * 3 / 5).saturating_sub(FRAME)) + FRAME).max(least);
     let top = Rect { height: area.height.saturating_sub(height + value), ..area };
     let middle = Rect { y: top.bottom(), height, ..area }.intersection(area);
-    jobs::draw(ui, buf, top);
+    // A library's workers report no steps, and one line says so.
+    if ui.app.facts().is_some_and(|facts| facts.library.is_some()) && top.height >= NO_STEPS + CHART {
+        jobs::draw(ui, buf, Rect { height: NO_STEPS, ..top });
+        flow::draw(ui, buf, Rect { y: top.y + NO_STEPS, height: top.height - NO_STEPS, ..top });
+    } else {
+        jobs::draw(ui, buf, top);
+    }
     lanes::draw_live(ui, buf, middle, &lanes);
     waits::draw(ui, buf, Rect { y: middle.bottom(), height: value, ..area });
 }

@@ -3,6 +3,7 @@
 use super::outcome::{Item, Outcome};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::is_server_wide;
+use crate::model::JobAction;
 use crate::tui::state::{App, Dialog, MAX_FILTER_CHARS, QueueState};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -204,6 +205,16 @@ fn queue_entry(app: &App, at: usize, queue: &QueueState) -> Entry {
     Entry::new(Item::Queue(at), format!("queue {}", queue.name), &help.join(" · "))
 }
 
+/// What other tools call an action.
+fn other_names(item: &Item) -> &'static [&'static str] {
+    match item {
+        Item::Action(Action::Job(JobAction::GiveUp) | Action::GiveUpAll) => {
+            &["cancel", "discard", "delete", "purge"]
+        }
+        _ => &[],
+    }
+}
+
 /// Rates how well a word matches an entry. 0 is best, `None` is no match.
 fn score(word: &str, entry: &Entry) -> Option<u32> {
     let name = entry.name.to_lowercase();
@@ -211,7 +222,7 @@ fn score(word: &str, entry: &Entry) -> Option<u32> {
     if name.starts_with(word) {
         return Some(0);
     }
-    if name.split(' ').any(|w| w.starts_with(word)) {
+    if name.split(' ').chain(other_names(&entry.item).iter().copied()).any(|w| w.starts_with(word)) {
         return Some(1);
     }
     if name.contains(word) {
@@ -242,8 +253,15 @@ mod tests {
     #[test]
     fn every_action_and_every_theme_is_found_by_its_name() {
         // scopes whose actions this test doesn't expect on the first screen
-        let elsewhere =
-            [Scope::Replay, Scope::Types, Scope::Jobs, Scope::OneJob, Scope::Sessions, Scope::WakeUps];
+        let elsewhere = [
+            Scope::Replay,
+            Scope::Types,
+            Scope::Jobs,
+            Scope::OneJob,
+            Scope::Sessions,
+            Scope::WakeUps,
+            Scope::LongAction,
+        ];
         let offered = |b: &&Binding| b.action != Action::Palette && !elsewhere.contains(&b.scope);
         for b in KEYS.iter().filter(offered) {
             let name = b.action.name().replace('-', " ");
@@ -251,6 +269,13 @@ mod tests {
         }
         assert_eq!(found("nord").first().map(String::as_str), Some("theme nord"));
         assert_eq!(found("runbook no worker").first().map(String::as_str), Some("runbook no worker"));
+    }
+
+    #[test]
+    fn giving_up_is_found_under_the_words_of_other_tools() {
+        for word in ["cancel", "discard", "delete", "purge"] {
+            assert!(found(word).iter().any(|name| name == "give up"), "{word}");
+        }
     }
 
     #[test]
@@ -275,7 +300,10 @@ mod tests {
         // not connected
         let p = palette();
         let refused: Vec<_> = p.entries.iter().filter(|e| e.refusal.is_some()).map(|e| &*e.name).collect();
-        assert_eq!(refused, ["worker", "release", "release expired", "pause", "retry", "wake"]);
+        assert_eq!(
+            refused,
+            ["worker", "release", "release expired", "pause", "retry", "give up", "run now", "wake"]
+        );
     }
 
     #[test]

@@ -2,7 +2,11 @@
 
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
-use crate::model::{ActionEvent, Ending, Intent, JobAction, Operation, Preview, Which};
+use crate::model::{ActionEvent, Ending, Intent, JobAction, JobMatch, Operation, Preview, Which};
+use crate::operations::parse_moment;
+
+/// Long enough for any id.
+const MOST_TYPED: usize = 128;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Phase {
@@ -28,13 +32,29 @@ pub struct Popup {
     pub phase: Phase,
     /// Progress text of a careful retry, which tries a few jobs before the rest.
     pub step: String,
+    /// The times at which the jobs were added, while a person types them.
+    pub(in crate::tui) narrowing: Option<String>,
+    /// Why the last Enter did nothing.
+    pub(in crate::tui) complaint: Option<String>,
+    /// The command that takes the operation back, once it's over.
+    pub(in crate::tui) undo: Option<String>,
 }
 
 impl Popup {
     pub(in crate::tui::state) fn new(operation: Operation, preview: Option<Preview>) -> Self {
         let phase = if preview.is_some() { Phase::Asking } else { Phase::Loading };
         let (typed, step) = (String::new(), String::new());
-        Self { operation, preview, typed, shows_sql: false, phase, step }
+        Self {
+            operation,
+            preview,
+            typed,
+            shows_sql: false,
+            phase,
+            step,
+            narrowing: None,
+            complaint: None,
+            undo: None,
+        }
     }
 
     pub fn title(&self) -> String {
@@ -45,9 +65,12 @@ impl Popup {
                 JobAction::GiveUp => format!("Give up job {id}"),
                 JobAction::RunNow => format!("Run job {id} now"),
             },
-            Operation::Jobs { action, which: Which::All(only), .. } => match action {
+            Operation::Jobs { action, which: Which::All(only) | Which::Listed(only), .. } => match action {
                 JobAction::Release if only.ids.is_some() => "Release stuck jobs",
-                JobAction::Release if only.live => "Release all leases of a worker",
+                JobAction::Release if only.live && only.workers.is_some() => {
+                    "Release all leases of a worker"
+                }
+                JobAction::Release if only.live => "Release running jobs",
                 JobAction::Release => "Release expired leases",
                 JobAction::Retry => "Retry failed jobs",
                 JobAction::GiveUp => "Give up waiting jobs",
@@ -67,7 +90,7 @@ impl Popup {
     /// The preview, if Enter would confirm it now.
     pub fn confirmable(&self) -> Option<&Preview> {
         let preview = self.preview.as_ref().filter(|_| self.phase == Phase::Asking)?;
-        preview.typed_confirmation.as_ref().is_none_or(|(_, text)| *text == self.typed).then_some(preview)
+        (self.narrowing.is_none() && preview.is_confirmed_by(&self.typed)).then_some(preview)
     }
 
     /// The rest of a partly typed confirmation text. Numbers aren't completed: they are short enough to type.
@@ -88,23 +111,83 @@ impl Popup {
         self.preview.as_ref().is_some_and(|preview| preview.may_try_again)
     }
 
+    /// Whether `/` asks for the times at which the jobs were added.
+    pub(in crate::tui) fn can_narrow(&self) -> bool {
+        let (Operation::Jobs { which: Which::All(only), .. }, Some(preview)) =
+            (&self.operation, &self.preview)
+        else {
+            return false;
+        };
+        let is_open = self.phase == Phase::Asking || preview.refusal.is_some();
+        let knows_times =
+            only.goes_by_time_added() || preview.facts.iter().any(|(name, _)| name == "added");
+        is_open && knows_times && self.typed.is_empty() && self.narrowing.is_none()
+    }
+
+    fn preview_again(&mut self) -> Outcome {
+        *self = Self::new(self.operation.clone(), None);
+        Outcome::Send(Intent::Preview(self.operation.clone()))
+    }
+
+    fn type_times(&mut self, mut text: String, key: Key) -> Outcome {
+        match (key, &mut self.operation) {
+            (Key::Esc, _) => return Outcome::Stay,
+            (Key::Enter, Operation::Jobs { which: Which::All(only), .. }) => match narrow(only, &text) {
+                Ok(()) => return self.preview_again(),
+                Err(why) => self.complaint = Some(why),
+            },
+            (Key::Backspace, _) => drop(text.pop()),
+            (Key::Char(c), _) if text.chars().count() < MOST_TYPED => text.push(c),
+            _ => {}
+        }
+        self.narrowing = Some(text);
+        Outcome::Stay
+    }
+
+    /// What Ctrl-Y copies, and its name.
+    pub(in crate::tui) fn to_copy(&self) -> Option<(&'static str, &String)> {
+        let preview = self.preview.as_ref()?;
+        let command = self.undo.as_ref().unwrap_or(&preview.command);
+        if !self.shows_sql && !command.is_empty() {
+            return Some(("the command", command));
+        }
+        (!preview.sql.is_empty()).then_some(("the statement", &preview.sql))
+    }
+
+    fn confirm(&mut self) -> Outcome {
+        if let Some(preview) = self.confirmable().cloned() {
+            self.phase = Phase::Running { jobs: 0, stopping: false };
+            return Outcome::Send(Intent::Run(Box::new(preview)));
+        }
+        let wanted = self.preview.as_ref().and_then(|preview| preview.typed_confirmation.as_ref());
+        self.complaint =
+            wanted.map(|(what, _)| format!("Nothing was done, because you haven't typed {what}."));
+        Outcome::Stay
+    }
+
     pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
+        self.complaint = None;
+        if let Some(text) = self.narrowing.take() {
+            return self.type_times(text, key);
+        }
         if key == Key::Char('r') && self.may_try_again() {
-            *self = Self::new(self.operation.clone(), None);
-            return Outcome::Send(Intent::Preview(self.operation.clone()));
+            return self.preview_again();
+        }
+        if key == Key::Char('/') && self.can_narrow() {
+            self.narrowing = Some(String::new());
+            return Outcome::Stay;
         }
         if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {
             self.typed += &rest;
             return Outcome::Stay;
         }
-        let preview = self.preview.as_ref();
-        let types = preview.is_some_and(|p| p.typed_confirmation.is_some());
-        let can_stop = preview.is_some_and(Preview::can_be_stopped);
-        match (key, &mut self.phase) {
+        let types = self.preview.as_ref().is_some_and(|p| p.typed_confirmation.is_some());
+        match (key, &self.phase) {
             (Key::Tab, _) => self.shows_sql = !self.shows_sql,
             (Key::Ctrl('y'), _) => {
-                let sql = preview.map(|p| p.sql.clone()).filter(|sql| !sql.is_empty());
-                return sql.map_or(Outcome::Stay, |sql| Outcome::Copy("the statement", sql));
+                return self
+                    .to_copy()
+                    .map_or(Outcome::Stay, |(what, text)| Outcome::Copy(what, text.clone()));
             }
             (_, Phase::Over { .. }) => {
                 return match close_on_any_leave(key) {
@@ -112,22 +195,14 @@ impl Popup {
                     leave => leave,
                 };
             }
-            (Key::Esc, Phase::Running { stopping, .. }) if can_stop && !*stopping => {
-                *stopping = true;
-                return Outcome::Send(Intent::Stop);
-            }
             (Key::Esc, _) => return Outcome::Close,
             (Key::Char('q'), Phase::Loading) => return Outcome::Close,
             (Key::Char('n' | 'q'), Phase::Asking) if !types => return Outcome::Close,
             (Key::Enter | Key::Char('y'), Phase::Asking) if key == Key::Enter || !types => {
-                if let Some(preview) = self.confirmable().cloned() {
-                    self.phase = Phase::Running { jobs: 0, stopping: false };
-                    return Outcome::Send(Intent::Run(Box::new(preview)));
-                }
+                return self.confirm();
             }
             (Key::Backspace, Phase::Asking) => drop(self.typed.pop()),
-            // long enough for any id
-            (Key::Char(c), Phase::Asking) if types && self.typed.chars().count() < 128 => {
+            (Key::Char(c), Phase::Asking) if types && self.typed.chars().count() < MOST_TYPED => {
                 self.typed.push(c)
             }
             _ => {}
@@ -150,6 +225,7 @@ impl Popup {
                 if self.preview.as_ref().is_some_and(|p| p.target == ended.target) =>
             {
                 self.phase = Phase::Over { ok: ended.ok, text: ended.text.clone() };
+                self.undo.clone_from(&ended.undo);
             }
             (ActionEvent::Refused { why, .. }, Phase::Loading | Phase::Running { .. }) => {
                 self.phase = Phase::Over { ok: false, text: format!("nothing was changed: {why}") };
@@ -157,4 +233,12 @@ impl Popup {
             _ => {}
         }
     }
+}
+
+/// Sets the times at which the jobs were added, from `SINCE`, `SINCE..BEFORE` or `..BEFORE`.
+fn narrow(only: &mut JobMatch, text: &str) -> Result<(), String> {
+    let (since, before) = text.split_once("..").unwrap_or((text, ""));
+    let parse = |text: &str| (!text.trim().is_empty()).then(|| parse_moment(text)).transpose();
+    (only.added_since, only.added_before) = (parse(since)?, parse(before)?);
+    Ok(())
 }

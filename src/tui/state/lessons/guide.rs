@@ -32,6 +32,7 @@ pub(in crate::tui::state) fn follow_fault(app: &mut App, now: Now) {
 }
 
 pub(in crate::tui::state) fn on_guide(app: &mut App, guide: Guide, now: Now) {
+    app.has_had_guide = true;
     if let Some(injection) = guide.injection.clone() {
         return on_injection(app, guide, injection, now);
     }

@@ -78,7 +78,7 @@ impl App {
             _ if !self.board.is_open => true,
             Up | Down | PageUp | PageDown | Top | Bottom | Open | Details | Back | Filter | Sort
             | Reverse => true,
-            Queues | Copy | Report | Theme | Redraw | Suspend | Help | Quit => true,
+            StopAction | Queues | Copy | Report | Theme | Redraw | Suspend | Help | Quit => true,
             Show(_) | NextScreen | PreviousScreen | Freeze | SaveRecording | Play(_) => !self.is_fleet(),
             Earlier | Later | MuchEarlier | MuchLater => !self.is_fleet(),
             _ => false,

@@ -67,14 +67,19 @@ impl App {
     }
 
     pub(crate) fn lease_mark(&self, lease: &Lease) -> Option<Level> {
-        self.marks.stuck.by_job.get(&lease.id).copied()
+        self.mark_of_running(&lease.id)
+    }
+
+    fn mark_of_running(&self, id: &str) -> Option<Level> {
+        let Marks { stuck, blamed, .. } = &self.marks;
+        stuck.by_job.get(id).copied().or(blamed.jobs.contains(id).then_some(Level::Warn))
     }
 
     pub(crate) fn job_mark(&self, job: &JobRow) -> Option<Level> {
         if job.state != Some(JobState::Running) {
             return None;
         }
-        self.marks.stuck.by_job.get(&job.id).copied()
+        self.mark_of_running(&job.id)
     }
 
     /// The mark of this worker's worst lease.
@@ -103,6 +108,7 @@ impl App {
     pub(crate) fn cause_mark(&self, cause: &Cause) -> Option<Level> {
         let Blamed { do_jobs_fail, failing_types, .. } = &self.marks.blamed;
         let fits = cause.types > 1 || failing_types.is_empty() || failing_types.contains(&cause.job_type);
-        (*do_jobs_fail && fits && is_growing(cause, self.sample()?.taken_at)).then_some(Level::Warn)
+        (*do_jobs_fail && fits && !cause.is_given_up() && is_growing(cause, self.sample()?.taken_at))
+            .then_some(Level::Warn)
     }
 }

@@ -91,12 +91,12 @@ impl Row for JobRow {
 
 impl Row for Lease {
     const COLUMNS: &'static [Column<Self>] = &[
-        growing("job", 10, 36, 0).fitting(|l: &Self| &l.id).by(|l| text(&l.id)),
+        growing("job", 7, 36, 0).fitting(|l: &Self| &l.id).by(|l| text(&l.id)),
         growing("type", 14, 40, 4).fitting(|l: &Self| &l.job_type).by(|l| text(&l.job_type)),
         growing(QUEUE, 8, 24, 4)
             .fitting(|l: &Self| l.named_queue.as_deref().unwrap_or(""))
             .by(|l| text(l.named_queue.as_ref()?)),
-        growing("worker", 14, 48, 0).fitting(|l: &Self| &l.holder).by(|l| text(&l.holder)),
+        growing("worker", 12, 48, 0).fitting(|l: &Self| &l.holder).by(|l| text(&l.holder)),
         fixed("expiry", EXPIRY, false, 0).by(|l| time(l.expires?)),
         fixed("held", 7, true, 1).by(|l| time(l.since?)),
         fixed("attempts", 9, true, 3).by(|l| number(l.attempts? as f64)),

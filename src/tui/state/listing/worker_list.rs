@@ -50,7 +50,7 @@ pub(crate) fn holder_title(holder: &str) -> String {
 }
 
 /// Sorts dead workers with leases first, latest expiry on top. Next come the other sick workers, the embedded
-/// worker, and the rest by name. Dead workers without leases come last.
+/// worker, the rest by name, and the holders without one. Dead workers without leases come last.
 pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Vec::new() };
     let holders: HashMap<&str, &Holder> = queue.holders().iter().map(|it| (it.name.as_str(), it)).collect();
@@ -82,7 +82,15 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
         let is_dead = w.row.as_ref().is_some_and(|r| !r.is_alive(read_at))
             || w.of_library.as_ref().is_some_and(|w| !w.is_alive(read_at));
         let stuck_until = if is_dead { w.holder.as_ref().map(|h| h.next_expiry) } else { None };
-        (Reverse(stuck_until), Reverse(app.worker_mark(&w.name)), is_dead, !w.here, w.name.clone())
+        let is_unnamed = !Holder::is_name(&w.name);
+        (
+            Reverse(stuck_until),
+            Reverse(app.worker_mark(&w.name)),
+            is_dead,
+            !w.here,
+            is_unnamed,
+            w.name.clone(),
+        )
     });
     lines
 }

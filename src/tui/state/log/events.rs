@@ -238,11 +238,14 @@ impl Log {
             self.last_acted = Some(now.mono);
         }
         let (tone, text) = match event {
-            ActionEvent::Preview(_) | ActionEvent::Progress(_) | ActionEvent::Step(_) => return,
+            ActionEvent::Preview(_)
+            | ActionEvent::Progress(_)
+            | ActionEvent::JobChanged(_)
+            | ActionEvent::Step(_) => return,
             ActionEvent::Ended(ended) => {
                 let tone = if ended.ok { Tone::Action } else { Tone::Warn };
                 let queue = if ended.queue.is_empty() { "" } else { &format!("{}: ", ended.queue) };
-                (tone, format!("{queue}{}", ended.text))
+                (tone, format!("{queue}{}", ended.text_with_undo()))
             }
             ActionEvent::FaultDone { text } => (Tone::Action, format!("fault: {text}")),
             ActionEvent::Refused { what, why } => (Tone::Bad, refusal_text(what, why)),

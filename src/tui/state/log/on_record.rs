@@ -88,7 +88,7 @@ fn log_pauses(app: &mut App, before: Option<&Sample>, sample: &Sample, now: Now)
 }
 
 pub(in crate::tui::state) fn on_audited(app: &mut App, entries: &[Audited], now: Now) {
-    app.world.has_audit = true;
+    app.world.has_audit |= !entries.iter().any(|entry| entry.is_local);
     let server_now = app.live_server_now(now);
     let has_acted = app.world.log.last_acted.is_some_and(|at| now.mono <= at + ECHO);
     for entry in entries {

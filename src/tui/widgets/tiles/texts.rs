@@ -110,13 +110,9 @@ fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
         Some(None) if reading.is_bound() => Line::new(["none found"], Role::Unknown),
         Some(None) => Line::new(["no job waits"], text.role),
         Some(Some(seconds)) => {
-            let with_limit = format!("{} of {}", text.value, whole_seconds(limit_s));
-            Line::new([with_limit, text.value], text.role).marked(level(
-                ui,
-                facts,
-                OLDEST,
-                *seconds > limit_s,
-            ))
+            let with_limit = |word: &str| format!("{}, {word} {}", text.value, whole_seconds(limit_s));
+            Line::new([with_limit("limit"), with_limit("max"), text.value.clone()], text.role)
+                .marked(level(ui, facts, OLDEST, *seconds > limit_s))
         }
     };
     [first, note_or(text.note, trend(ui, Curve::OldestReady, limit_s, cells))]
@@ -133,8 +129,6 @@ fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
     if let holders @ 1.. = named_holders(facts.sample) {
         let mark = if facts.sample.activity.are_leases_cut { "≥" } else { "" };
         wordings.push(format!("{held} held by {mark}{}", counted(holders, "worker")));
-        wordings.push(format!("{held} held by {mark}{holders}"));
-        wordings.push(format!("{held} by {mark}{holders}"));
     }
     wordings.extend([format!("{held} held"), held]);
     [Line::new(wordings, text.role), note_or(text.note, stuck_leases(facts))]

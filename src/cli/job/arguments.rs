@@ -1,0 +1,152 @@
+//! The options of the commands that change jobs, and the set of jobs that they choose.
+
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
+
+use crate::cli::Failure;
+use crate::model::{JobAction, JobMatch, Moment, Which};
+use crate::operations::{parse_ids, parse_moment, plain_id};
+use crate::text::parse_long_time;
+
+#[derive(Debug, Default, Args)]
+pub struct OperationArgs {
+    /// Ids of the jobs. "-" reads them from standard input.
+    #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "older_than"])]
+    pub ids: Vec<String>,
+    /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
+    #[arg(long)]
+    pub all: bool,
+    /// Release all jobs whose lease has expired.
+    #[arg(long)]
+    pub expired: bool,
+    /// Only jobs of this type.
+    #[arg(long = "type", value_name = "TYPE")]
+    pub job_type: Option<String>,
+    /// Only jobs of this worker.
+    #[arg(long, alias = "holder", value_name = "NAME")]
+    pub worker: Option<String>,
+    /// Only jobs whose last error contains this text.
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    pub error: Option<String>,
+    /// Only jobs that failed because of this, as `pgwake job failures` prints it.
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    pub cause: Option<String>,
+    /// Only jobs that the dashboard's search finds: by a state, a part of the type or error, or field=value in the payload.
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    pub search: Option<String>,
+    /// Only jobs that were added since then: 15m (ago), 03:14 (this machine's time), or a date and time.
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
+    pub added_since: Option<Moment>,
+    /// Only jobs that were added before then.
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
+    pub added_before: Option<Moment>,
+    /// Retry a few jobs first, watch them end, then retry the rest in batches. Stops if jobs fail again.
+    #[arg(long, conflicts_with = "ids")]
+    pub careful: bool,
+    /// Also retry jobs that somebody cancelled or gave up. Without this, only their ids retry them.
+    #[arg(long, conflicts_with = "careful")]
+    pub cancelled: bool,
+    /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
+    #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
+    pub older_than: Option<Duration>,
+    /// Also release leases that haven't expired, or give up running jobs by their ids. This stops no worker, so a released job may run twice.
+    #[arg(long)]
+    pub live: bool,
+    /// Print what would be done, and change nothing.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Don't ask for confirmation.
+    #[arg(long)]
+    pub yes: bool,
+    /// Reason, for the audit log.
+    #[arg(long, default_value = "from the command line")]
+    pub reason: String,
+}
+
+#[derive(Debug, Args)]
+pub struct PauseArgs {
+    /// Type of the jobs.
+    #[arg(value_name = "TYPE", required_unless_present = "all", conflicts_with = "all", value_parser = NonEmptyStringValueParser::new())]
+    pub job_type: Option<String>,
+    /// The whole queue.
+    #[arg(long)]
+    pub all: bool,
+    /// Print what would be done, and change nothing.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Don't ask for confirmation.
+    #[arg(long)]
+    pub yes: bool,
+}
+
+impl OperationArgs {
+    /// Reads the ids from standard input, if they come from there.
+    pub(super) fn complete_ids(&mut self, command: &str) -> Result<(), Failure> {
+        self.ids = if self.ids == ["-"] {
+            read_ids().map_err(|why| Failure::usage(format!("{command}: standard input: {why}")))?
+        } else {
+            self.ids.iter().map(|id| plain_id(id).to_owned()).collect()
+        };
+        Ok(())
+    }
+
+    pub(super) fn which(&self, command: &str, action: JobAction) -> Result<Which, Failure> {
+        let only = JobMatch {
+            job_type: self.job_type.clone(),
+            type_title: self.job_type.clone().unwrap_or_default(),
+            workers: self.worker.clone().map(|name| vec![name]),
+            error: self.error.clone(),
+            older_than_s: self.older_than.map(|time| time.as_secs_f64()),
+            live: self.live,
+            cause: self.cause.clone(),
+            careful: self.careful,
+            cancelled: self.cancelled,
+            ids: (!self.ids.is_empty()).then(|| self.ids.clone()),
+            added_since: self.added_since,
+            added_before: self.added_before,
+            search: self.search.clone(),
+        };
+        match self.ids.as_slice() {
+            [] => {}
+            [id] if !only.goes_by_time_added() => return Ok(Which::Job(id.clone())),
+            _ => return Ok(Which::Listed(only)),
+        }
+        for (is_given, option, fits) in [
+            (self.careful, "--careful", JobAction::Retry),
+            (self.cancelled, "--cancelled", JobAction::Retry),
+            (self.expired, "--expired", JobAction::Release),
+        ] {
+            if is_given && action != fits {
+                return Err(Failure::usage(format!("{command}: {option} works only with {}", fits.word())));
+            }
+        }
+        let nothing = JobMatch {
+            live: self.live,
+            careful: self.careful,
+            cancelled: self.cancelled,
+            ..JobMatch::default()
+        };
+        if !self.all && !self.expired && only == nothing {
+            let all = if action == JobAction::Release { "--expired" } else { "--all" };
+            return Err(Failure::usage(format!(
+                "{command}: give job ids, {all}, or a condition such as --worker NAME or --type TYPE"
+            )));
+        }
+        let is_named =
+            [&self.worker, &self.job_type, &self.cause, &self.search].iter().any(|name| name.is_some());
+        if self.live && action == JobAction::Release && !is_named {
+            return Err(Failure::usage(format!(
+                "{command}: --live needs job ids, --worker NAME or --type TYPE"
+            )));
+        }
+        Ok(Which::All(only))
+    }
+}
+
+fn read_ids() -> Result<Vec<String>, String> {
+    let text = crate::config::read_all_text(std::io::stdin()).map_err(|e| e.to_string())?;
+    let ids = parse_ids(&text);
+    if ids.is_empty() { Err("it has no ids".to_owned()) } else { Ok(ids) }
+}

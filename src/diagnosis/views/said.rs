@@ -1,0 +1,30 @@
+//! Keeps a text about several findings from giving one fact twice.
+
+use std::collections::HashSet;
+
+/// A finding's detail is a list of facts, with this between them.
+const BETWEEN: &str = " · ";
+
+#[derive(Debug, Default)]
+pub(crate) struct Said(HashSet<String>);
+
+impl Said {
+    pub(crate) fn of(detail: &str) -> Self {
+        Self(detail.split(BETWEEN).map(str::to_owned).collect())
+    }
+
+    /// The facts of `detail` that are new. From now on, they count as said.
+    pub(crate) fn rest_of(&mut self, detail: &str) -> String {
+        let new: Vec<&str> =
+            detail.split(BETWEEN).filter(|fact| self.0.insert((*fact).to_owned())).collect();
+        new.join(BETWEEN)
+    }
+
+    /// `title`, and after `separator` what's new in `detail`.
+    pub(crate) fn line(&mut self, title: &str, separator: &str, detail: &str) -> String {
+        match self.rest_of(detail) {
+            rest if rest.is_empty() => title.to_owned(),
+            rest => format!("{title}{separator}{rest}"),
+        }
+    }
+}

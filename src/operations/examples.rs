@@ -1,0 +1,109 @@
+//! What a preview says about many jobs: a few of their ids, their types, and when they were added.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Local, TimeDelta, Utc};
+
+use super::batches::NAMED;
+use crate::model::JobMatch;
+use crate::queue::Matched;
+use crate::text::{count, counted};
+
+/// A stretch of time belongs to a burst if it has this share of the jobs of the busiest one.
+const BURST_SHARE: f64 = 0.1;
+
+/// Names and values for [`crate::model::Preview::facts`].
+pub(super) fn facts(jobs: &[Matched], only: &JobMatch, now: DateTime<Utc>) -> Vec<(String, String)> {
+    let Some(last) = jobs.last() else { return Vec::new() };
+    let mut ids = vec![jobs[0].job.id.as_str(), &jobs[jobs.len() / 2].job.id, &last.job.id];
+    ids.dedup();
+    let mut facts = vec![("such as".to_owned(), ids.join(", "))];
+    if only.job_type.is_none() {
+        facts.extend(types(jobs).map(|types| ("types".to_owned(), types)));
+    }
+    let mut times: Vec<DateTime<Utc>> = jobs.iter().filter_map(|job| job.added).collect();
+    times.sort_unstable();
+    facts.extend(added(&times, |at| clock(at, now)).map(|added| ("added".to_owned(), added)));
+    facts
+}
+
+/// By this machine's clock, with the date unless it's recent.
+pub(super) fn clock(at: DateTime<Utc>, now: DateTime<Utc>) -> String {
+    let format = if (now - at).abs() < TimeDelta::hours(20) { "%H:%M:%S" } else { "%Y-%m-%d %H:%M:%S" };
+    at.with_timezone(&Local).format(format).to_string()
+}
+
+/// Such as `49,980 sync, 20 mail`.
+fn types(jobs: &[Matched]) -> Option<String> {
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    for job in jobs.iter().filter(|job| !job.job_type.is_empty()) {
+        *counts.entry(&job.job_type).or_default() += 1;
+    }
+    let mut counts: Vec<(&str, u64)> = counts.into_iter().collect();
+    counts.sort_by_key(|(_, jobs)| Reverse(*jobs));
+    let mut parts: Vec<String> =
+        counts.iter().take(NAMED).map(|(name, jobs)| format!("{} {name}", count(*jobs))).collect();
+    if counts.len() > NAMED {
+        parts.push(counted((counts.len() - NAMED) as u64, "more type"));
+    }
+    (!parts.is_empty()).then(|| parts.join(", "))
+}
+
+/// Sets the burst in which most jobs were added apart from the others, so that a person can choose a time that spares
+/// those. `times` are sorted.
+fn added(times: &[DateTime<Utc>], clock: impl Fn(DateTime<Utc>) -> String) -> Option<String> {
+    let (first, last) = (*times.first()?, *times.last()?);
+    let middle_half = times[times.len() * 3 / 4] - times[times.len() / 4];
+    let stretch_s = (middle_half.num_seconds() / 4).max(1);
+    let stretch_of = |at: &DateTime<Utc>| at.timestamp().div_euclid(stretch_s);
+    let mut counts: BTreeMap<i64, usize> = BTreeMap::new();
+    for at in times {
+        *counts.entry(stretch_of(at)).or_default() += 1;
+    }
+    let (&busiest, &most) = counts.iter().max_by_key(|(_, jobs)| **jobs)?;
+    let is_busy =
+        |stretch: &i64| counts.get(stretch).is_some_and(|jobs| *jobs as f64 >= most as f64 * BURST_SHARE);
+    let from = (i64::MIN..=busiest).rev().take_while(is_busy).last()?;
+    let to = (busiest..).take_while(is_busy).last()?;
+    let start = times.partition_point(|at| stretch_of(at) < from);
+    let end = times.partition_point(|at| stretch_of(at) <= to);
+    let span = |from: DateTime<Utc>, to: DateTime<Utc>| match (clock(from), clock(to)) {
+        (from, to) if from == to => format!("at {from}"),
+        (from, to) => format!("from {from} to {to}"),
+    };
+    if end - start == times.len() || (end - start) * 2 <= times.len() {
+        return Some(span(first, last));
+    }
+    let mut text = format!("{} {}", count((end - start) as u64), span(times[start], times[end - 1]));
+    for (jobs, when) in [(start, "earlier"), (times.len() - end, "later")] {
+        if jobs > 0 {
+            text += &format!(", {} {when}", count(jobs as u64));
+        }
+    }
+    Some(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn described(seconds: impl IntoIterator<Item = i64>) -> String {
+        let times: Vec<_> =
+            seconds.into_iter().map(|s| DateTime::UNIX_EPOCH + TimeDelta::seconds(s)).collect();
+        added(&times, |at| at.timestamp().to_string()).unwrap()
+    }
+
+    #[test]
+    fn a_flood_is_set_apart_from_the_usual_traffic() {
+        let flood = (0..5_000).map(|n| 600 + n / 100);
+        let all = (0..590).step_by(10).chain(flood).chain([700, 710]);
+        assert_eq!(described(all), "5,000 from 600 to 649, 59 earlier, 2 later");
+    }
+
+    #[test]
+    fn even_traffic_has_no_burst() {
+        assert_eq!(described((0..600).step_by(10)), "from 0 to 590");
+        assert_eq!(described([7, 7]), "at 7");
+    }
+}

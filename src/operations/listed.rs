@@ -1,0 +1,154 @@
+//! An action on a list of ids. The jobs are read and changed in batches, and each gets its own result.
+
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
+
+use super::batches::Tally;
+use super::one_job::{DECLINED, Scene, add_live, changed_text, describe};
+use crate::model::{
+    ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Preview, ShownJob,
+    Sink,
+};
+use crate::postgres::Error;
+use crate::queue::Fate;
+use crate::queue::profile::ActionCase;
+use crate::text::{clean, counted};
+
+pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobMatch) -> Result<(), Error> {
+    let Scene { session, queue, action, .. } = scene;
+    let ids = only.ids.as_deref().unwrap_or_default();
+    let mut named = queue.named_jobs(session, ids).await?;
+    let mut seen = HashSet::new();
+    for (at, id) in ids.iter().enumerate() {
+        let Some(job) = named.found.remove(&at) else {
+            let row = Err(scene.why_absent(named.malformed.contains(&at)));
+            preview.listed.push(ListedJob {
+                id: id.clone(),
+                target: format!("job {}", clean(id)),
+                worker: None,
+                row,
+            });
+            continue;
+        };
+        if !was_added_in_time(scene, only, &job.facts) || !seen.insert(job.shown.version.clone()) {
+            continue;
+        }
+        let row = match refusal(scene, only, &job.facts) {
+            Some(why) => Err(why),
+            None => {
+                preview.takes_live_jobs |= scene.live_warning(&job.facts).is_some();
+                preview.jobs.push(job.shown.clone());
+                Ok(job.shown)
+            }
+        };
+        let (target, worker) = (describe(&job.facts), scene.worker(&job.facts));
+        preview.listed.push(ListedJob { id: id.clone(), target, worker, row });
+    }
+    // One statement changes the jobs of one case. Blocked jobs go first, as they do with a filter.
+    preview.jobs.sort_by_key(|job| Reverse(ActionCase::of(action, job.state) as usize));
+    if queue.has_rules(action) {
+        leave_out_skipped(scene, preview).await?;
+    }
+    preview.target = counted(preview.jobs.len() as u64, "job");
+    preview.effect = preview.effect.replacen("It ", "Each job ", 1);
+    if preview.takes_live_jobs && action == JobAction::GiveUp {
+        preview.warnings.push(
+            "This doesn't stop the jobs that run. It only keeps them from starting again.".to_owned(),
+        );
+    } else if preview.takes_live_jobs {
+        preview.warnings.push("If a worker still runs one of these jobs, that job runs twice.".to_owned());
+        preview.typed_confirmation =
+            Some(("the number of jobs".to_owned(), preview.jobs.len().to_string()));
+    }
+    if preview.jobs.is_empty() {
+        preview.refusal = Some(format!("nothing to {}", action.word()));
+    }
+    Ok(())
+}
+
+fn was_added_in_time(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> bool {
+    only.added_since.is_none_or(|since| facts.created.is_some_and(|at| at >= since.at(scene.now)))
+        && only.added_before.is_none_or(|before| facts.created.is_some_and(|at| at < before.at(scene.now)))
+}
+
+fn refusal(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> Option<String> {
+    let state: Option<JobState> = facts.row.state;
+    if let Some(why) = scene.queue.case_refusal(ActionCase::of(scene.action, state)) {
+        return Some(format!("can't do that here: {why}"));
+    }
+    if let Some(why) = scene.action.refusal(state) {
+        return Some(why);
+    }
+    let warning = scene.live_warning(facts).filter(|_| !only.live)?;
+    Some(format!("{warning} {}", add_live(scene.action)))
+}
+
+/// Refuses the jobs that a rule of the profile leaves alone.
+async fn leave_out_skipped(scene: Scene<'_>, preview: &mut Preview) -> Result<(), Error> {
+    let mut skipped = HashMap::new();
+    for foreseen in scene.queue.foresee(scene.session, scene.action, &preview.jobs).await? {
+        if let Fate::Skipped(why) = foreseen.job.fate {
+            skipped.insert(foreseen.job.version, why);
+        }
+    }
+    preview.jobs.retain(|job| !skipped.contains_key(&job.version));
+    for job in &mut preview.listed {
+        if let Some(why) = job.row.as_ref().ok().and_then(|row| skipped.get(&row.version)) {
+            job.row = Err(format!("left alone: {why}"));
+        }
+    }
+    Ok(())
+}
+
+/// Collects the result of each job of a list.
+pub(super) struct Results<'a> {
+    action: JobAction,
+    /// The ids as the person gave them, by version.
+    ids: HashMap<&'a String, &'a String>,
+    /// Ends the text of each job that was changed.
+    remark: &'a str,
+    pub all: Vec<JobResult>,
+}
+
+impl<'a> Results<'a> {
+    /// Begins with the jobs that the preview has refused.
+    pub(super) fn new(action: JobAction, preview: &'a Preview, remark: &'a str) -> Self {
+        let mut results = Self { action, ids: HashMap::new(), remark, all: Vec::new() };
+        for job in &preview.listed {
+            match &job.row {
+                Ok(row) => drop(results.ids.insert(&row.version, &job.id)),
+                Err(why) => {
+                    results.all.push(JobResult { id: job.id.clone(), ok: false, text: why.clone() })
+                }
+            }
+        }
+        results
+    }
+
+    pub(super) fn add_batch(&mut self, jobs: &[ShownJob], tally: &Tally, sink: &dyn Sink) {
+        for row in jobs {
+            let Some(&id) = self.ids.get(&row.version) else { continue };
+            // The server's refusal comes with a batch of one job.
+            let refused = tally.failed.last().filter(|(id, _)| *id == row.id);
+            let why = match (tally.fates.get(&row.version), refused) {
+                (Some(Fate::Changed { outcome }), _) => {
+                    let woke = if outcome.is_none() { tally.wake_up_text() } else { "" };
+                    let text =
+                        format!("{}{woke}{}", changed_text(self.action, id, outcome.as_ref()), self.remark);
+                    let result = JobResult { id: id.clone(), ok: true, text };
+                    sink.emit(Event::Action(ActionEvent::JobChanged(result.clone())));
+                    self.all.push(result);
+                    continue;
+                }
+                (Some(Fate::Skipped(why)), _) | (None, Some((_, why))) => why,
+                (Some(Fate::Declined), _) => DECLINED,
+                (None, None) => "it has changed meanwhile, or another session has locked it",
+            };
+            self.all.push(JobResult {
+                id: id.clone(),
+                ok: false,
+                text: format!("nothing was changed: {why}"),
+            });
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! The preview of an action on all jobs that match a filter.
+
+use chrono::{DateTime, Utc};
+
+use super::batches::NAMED;
+use super::one_job::Scene;
+use super::{careful_retry, caveats, examples};
+use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use crate::queue::profile::ActionCase;
+use crate::text::{age, clean, count, counted, did_you_mean};
+
+const MAX_JOBS: i64 = 100_000;
+
+pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobMatch) -> Result<(), Error> {
+    let Scene { session, queue, action, now, .. } = scene;
+    let found = queue.matching_jobs(session, action, only, MAX_JOBS).await?;
+    preview.facts.extend(examples::facts(&found.jobs, only, now));
+    let more = found.more;
+    let jobs: Vec<ShownJob> = found.jobs.into_iter().map(|matched| matched.job).collect();
+    let what = match action {
+        JobAction::Release if only.ids.is_some() => "stuck job",
+        JobAction::Release if only.live => "lease",
+        JobAction::Release => "expired lease",
+        JobAction::Retry if only.cancelled && !only.careful => "failed or cancelled job",
+        JobAction::Retry => "failed job",
+        JobAction::GiveUp => "waiting job",
+        JobAction::RunNow => "scheduled job",
+    };
+    if jobs.is_empty() && more {
+        let searched = counted(MAX_JOBS.unsigned_abs(), what);
+        return Err(Error::NotApplicable(format!(
+            "none of the first {searched} matches, and the others weren't searched; choose a type or an age"
+        )));
+    }
+    let at_least = if more { "≥" } else { "" };
+    preview.target = format!("{at_least}{}{}", counted(jobs.len() as u64, what), describe_match(only, now));
+    preview.effect = preview.effect.replacen("It ", "Each job ", 1);
+    let is_cancelled = |job: &ShownJob| job.state == Some(JobState::Cancelled);
+    let revival = queue.case(ActionCase::RetryCancelled).effect.as_ref();
+    if let Some(effect) = revival.filter(|_| jobs.iter().any(is_cancelled)) {
+        let cancelled =
+            counted(jobs.iter().filter(|job| is_cancelled(job)).count() as u64, "cancelled job");
+        let is_same = queue.case(ActionCase::Retry).effect.as_ref().is_none_or(|usual| usual == effect);
+        let how = if is_same { String::new() } else { format!(" {effect}") };
+        preview.warnings.push(format!("This includes {cancelled}.{how}"));
+    }
+    let left_out = caveats::left_out(session, queue, action, only).await?;
+    if only.careful {
+        preview.effect += &careful_retry::effect();
+    }
+    if jobs.is_empty() {
+        let others = left_out.as_ref().map_or_else(String::new, |others| format!("; {others}"));
+        let near = nearest_type(session, queue, action, only).await.unwrap_or_default();
+        preview.refusal = Some(format!("{}: nothing to {}{others}{near}", preview.target, action.word()));
+    } else if more {
+        preview.warnings.push(format!(
+            "Only the first {} were searched. To reach the others, repeat this or choose a type.",
+            counted(MAX_JOBS.unsigned_abs(), "job")
+        ));
+    }
+    preview.takes_live_jobs = only.live && action == JobAction::Release;
+    if preview.takes_live_jobs && only.workers.is_none() {
+        preview.warnings.push("If a worker still runs one of these jobs, that job runs twice.".to_owned());
+        preview.typed_confirmation = Some(("the number of jobs".to_owned(), jobs.len().to_string()));
+    } else if preview.takes_live_jobs {
+        let names = only.workers.as_deref().unwrap_or_default().join(", ");
+        preview.warnings.push(format!(
+            "This includes leases that haven't expired. If {names} is still alive, its jobs run twice."
+        ));
+        preview.typed_confirmation = Some(("the worker's name".to_owned(), names));
+    }
+    preview.warnings.extend(left_out.iter().map(|others| format!("{others}.")));
+    preview.left_out = left_out;
+    preview.jobs = jobs;
+    Ok(())
+}
+
+/// Suggests a similar type, if none of the jobs that the action is for has the chosen one.
+async fn nearest_type(
+    session: &Session,
+    queue: &Queue,
+    action: JobAction,
+    only: &JobMatch,
+) -> Option<String> {
+    let wanted = only.job_type.as_ref().map(|_| &only.type_title)?;
+    let found = queue.by_type(session, *action.states().first()?, MAX_JOBS).await.ok()?;
+    let names = found.types.iter().map(|of_type| of_type.job_type.as_str());
+    names.clone().all(|name| name != wanted).then(|| did_you_mean(wanted, names))
+}
+
+fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
+    let mut text = String::new();
+    if only.job_type.is_some() {
+        let title = if only.type_title.is_empty() { "(no type)" } else { &only.type_title };
+        text += &format!(" of type {}", clean(title));
+    }
+    if let Some(workers) = &only.workers {
+        let named: Vec<String> = workers.iter().take(NAMED).map(|w| clean(w)).collect();
+        text += &format!(" of {}", named.join(", "));
+        if workers.len() > NAMED {
+            text += &format!(" and {} more workers", count((workers.len() - NAMED) as u64));
+        }
+    }
+    if let Some(error) = &only.error {
+        text += &format!(" with the error \"{}\"", clean(error));
+    }
+    if let Some(cause) = &only.cause {
+        text += &format!(" because of \"{}\"", clean(cause));
+    }
+    if let Some(seconds) = only.older_than_s {
+        text += &format!(" older than {}", age(seconds));
+    }
+    if only.search.is_some() {
+        text += " found by the search";
+    }
+    let mut times = Vec::new();
+    times.extend(only.added_since.map(|since| format!("since {}", examples::clock(since.at(now), now))));
+    times
+        .extend(only.added_before.map(|before| format!("before {}", examples::clock(before.at(now), now))));
+    if !times.is_empty() {
+        text += &format!(", added {}", times.join(" and "));
+    }
+    text
+}

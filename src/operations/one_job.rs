@@ -1,0 +1,169 @@
+//! An action on a job that a person names: whether it applies, and how it ended.
+
+use chrono::{DateTime, Utc};
+
+use super::batches::Tally;
+use crate::model::{JobAction, JobFacts, JobState, Preview};
+use crate::postgres::{Error, Session};
+use crate::queue::{Fate, LeaseDoubt, Queue};
+use crate::text::{age, ago, clean, job_name};
+
+pub(super) const DECLINED: &str = "its library doesn't allow it yet";
+
+/// What the preview of an action on jobs goes by.
+#[derive(Clone, Copy)]
+pub(super) struct Scene<'a> {
+    pub session: &'a Session,
+    pub queue: &'a Queue,
+    pub action: JobAction,
+    pub doubt: &'a LeaseDoubt,
+    /// The server's time.
+    pub now: DateTime<Utc>,
+}
+
+impl Scene<'_> {
+    fn since(self, at: DateTime<Utc>) -> f64 {
+        (self.now - at).as_seconds_f64()
+    }
+
+    /// Why no job was found.
+    pub(super) fn why_absent(self, is_malformed: bool) -> String {
+        let name = self.queue.name();
+        if is_malformed {
+            format!("queue {name} has no ids of this form")
+        } else {
+            format!("not in queue {name}")
+        }
+    }
+
+    /// The holder of a running job, and when its lease ends.
+    pub(super) fn worker(self, facts: &JobFacts) -> Option<String> {
+        if facts.row.state != Some(JobState::Running) {
+            return None;
+        }
+        let expiry = match facts.expires.map(|at| self.since(at)) {
+            None => "its lease has no known end".to_owned(),
+            Some(over) if over >= 0.0 => format!("lease expired {}", ago(over)),
+            Some(left) => format!("lease expires in {}", age(-left)),
+        };
+        Some(format!("{}, {expiry}", facts.row.holder.as_deref().unwrap_or("unnamed")))
+    }
+
+    /// A warning if the action takes the job from a worker that may be alive.
+    pub(super) fn live_warning(self, facts: &JobFacts) -> Option<String> {
+        let worker = facts.row.holder.as_deref().unwrap_or("a worker");
+        if self.action == JobAction::GiveUp && facts.row.state == Some(JobState::Running) {
+            return Some(format!(
+                "This doesn't stop the job: {worker} may run it to its end. It only keeps the job from starting again."
+            ));
+        }
+        let may_live = facts.expires.is_none_or(|at| self.since(at) < self.doubt.seconds);
+        if self.action != JobAction::Release || !may_live {
+            return None;
+        }
+        let lease = match facts.expires {
+            Some(at) if at > self.now => "hasn't expired",
+            Some(_) => "may not have expired",
+            None => "has no known end",
+        };
+        Some(format!(
+            "This lease {lease}: {worker} may be running the job right now, and then it runs twice."
+        ))
+    }
+}
+
+/// How to insist on an action that has a [`Scene::live_warning`].
+pub(crate) fn add_live(action: JobAction) -> &'static str {
+    if action == JobAction::GiveUp {
+        "Add --live to give it up anyway"
+    } else {
+        "Add --live to release it anyway"
+    }
+}
+
+pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -> Result<(), Error> {
+    let mut named = scene.queue.named_jobs(scene.session, &[id.to_owned()]).await?;
+    let Some(job) = named.found.remove(&0) else {
+        preview.target = format!("job {}", clean(id));
+        preview.refusal = Some(scene.why_absent(!named.malformed.is_empty()));
+        return Ok(());
+    };
+    let facts = job.facts;
+    preview.jobs.push(job.shown);
+    preview.target = describe(&facts);
+    let since = |at: DateTime<Utc>| scene.since(at);
+    let mut add = |name: &str, value: String| preview.facts.push((name.to_owned(), value));
+    if let Some(worker) = scene.worker(&facts) {
+        add("worker", worker);
+    }
+    match (facts.row.state, facts.run_at.map(since), facts.finished.map(since)) {
+        (_, _, Some(ended)) => add("ended", ago(ended)),
+        (Some(JobState::Scheduled), Some(due), _) => add("due", format!("in {}", age(-due))),
+        (Some(JobState::Ready), Some(due), _) => add("due", ago(due)),
+        _ => {}
+    }
+    if let Some(waits_for) = facts.waits_for.clone() {
+        add("waits for", waits_for);
+    }
+    if let Some(error) = facts.row.error.clone() {
+        add("error", error);
+    }
+    preview.refusal = scene.action.refusal(facts.row.state);
+    if let Some(warning) = scene.live_warning(&facts) {
+        preview.warnings.push(warning);
+        preview.takes_live_jobs = true;
+        preview.typed_confirmation = Some(("the job id".to_owned(), id.to_owned()));
+    }
+    Ok(())
+}
+
+/// A description such as `job 7 of type mail, failed, attempts 5 of 5`.
+pub(super) fn describe(facts: &JobFacts) -> String {
+    let row = &facts.row;
+    let state = row.state.map_or(facts.status.as_str(), |state| state.word());
+    let counted = row.attempts.map(|_| row.runs_text());
+    let attempts = counted.map_or_else(String::new, |counted| format!(", attempts {counted}"));
+    format!("{}, {state}{attempts}", job_name(&row.id, &row.job_type))
+}
+
+/// Such as `job 7 released`.
+pub(super) fn changed_text(action: JobAction, id: &str, outcome: Option<&String>) -> String {
+    let outcome = outcome.map_or_else(String::new, |says| format!(": {says}"));
+    format!("job {} {}{outcome}", clean(id), action.done())
+}
+
+pub(super) async fn result(
+    session: &Session,
+    queue: &Queue,
+    action: JobAction,
+    id: &str,
+    preview: &Preview,
+    tally: &Tally,
+) -> String {
+    let why = match (tally.fates.values().next(), tally.failed.first()) {
+        (Some(Fate::Changed { outcome }), _) => return changed_text(action, id, outcome.as_ref()),
+        (Some(Fate::Skipped(why)), _) | (None, Some((_, why))) => why.clone(),
+        (Some(Fate::Declined), _) => DECLINED.to_owned(),
+        (None, None) => {
+            why_unchanged(session, queue, id, preview).await.unwrap_or_else(|e| e.details().to_string())
+        }
+    };
+    format!("nothing was changed: {why}")
+}
+
+/// Explains why the action didn't find the previewed job.
+async fn why_unchanged(
+    session: &Session,
+    queue: &Queue,
+    id: &str,
+    preview: &Preview,
+) -> Result<String, Error> {
+    let Some(job) = queue.named_jobs(session, &[id.to_owned()]).await?.found.remove(&0) else {
+        return Ok("the job is no longer in the table".to_owned());
+    };
+    if preview.jobs.contains(&job.shown) {
+        return Ok("another session has locked the job".to_owned());
+    }
+    let worker = job.facts.row.holder.as_ref().map_or_else(String::new, |w| format!(", held by {w}"));
+    Ok(format!("it has changed meanwhile: {}{worker}", describe(&job.facts)))
+}

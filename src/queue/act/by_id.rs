@@ -1,0 +1,140 @@
+//! Finds jobs by their ids, many in one statement.
+
+use std::collections::{HashMap, HashSet};
+
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::model::{JobFacts, JobState, ShownJob};
+use crate::postgres::{Error, Fields, Session};
+use crate::queue::{Queue, shown_id};
+use crate::text::replace_first_parameter;
+
+/// Number of ids in one statement.
+const AT_ONCE: usize = 1_000;
+const INVALID_TEXT: &str = "22P02";
+
+/// The rows that were found, by the index of their id.
+pub(crate) struct ById<T> {
+    pub found: HashMap<usize, T>,
+    /// Ids that this table can't have, such as a word where ids are numbers.
+    pub malformed: HashSet<usize>,
+}
+
+/// A job, and the version of its row that an action may change.
+pub(crate) struct NamedJob {
+    pub shown: ShownJob,
+    pub facts: JobFacts,
+}
+
+/// If a table can't read one id of such a form, it can read none.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Form {
+    Number,
+    Uuid,
+}
+
+impl Form {
+    fn of(id: &str) -> Option<Self> {
+        let is_hex = |part: &str| part.chars().all(|c| c.is_ascii_hexdigit());
+        if id.parse::<u64>().is_ok() {
+            Some(Self::Number)
+        } else if id.split('-').map(str::len).eq([8, 4, 4, 4, 12]) && id.split('-').all(is_hex) {
+            Some(Self::Uuid)
+        } else {
+            None
+        }
+    }
+}
+
+impl Queue {
+    pub async fn find_to_change(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
+        let mut named = self.named_jobs(session, &[id.to_owned()]).await?;
+        Ok(named.found.remove(&0).map(|job| job.shown))
+    }
+
+    pub(crate) async fn named_jobs(
+        &self,
+        session: &Session,
+        ids: &[String],
+    ) -> Result<ById<NamedJob>, Error> {
+        // The versions come first. If a job changes before its details are read, the action won't apply.
+        let read_version = |row: &Row| read_shown_job(row, None);
+        let ById { found: mut versions, mut malformed } =
+            look_up(session, &self.inner.sql.find_to_change, ids, read_version).await?;
+        let mut found = HashMap::new();
+        if !versions.is_empty() {
+            let details = look_up(session, &self.inner.sql.job, ids, |row| self.read_job(row)).await?;
+            malformed.extend(details.malformed);
+            for (at, facts) in details.found {
+                if let Some(shown) = versions.remove(&at) {
+                    found.insert(
+                        at,
+                        NamedJob { shown: ShownJob { state: facts.row.state, ..shown }, facts },
+                    );
+                }
+            }
+        }
+        Ok(ById { found, malformed })
+    }
+
+    /// The indexes of the ids that a job has.
+    pub(crate) async fn known_ids(
+        &self,
+        session: &Session,
+        ids: &[String],
+    ) -> Result<HashSet<usize>, Error> {
+        Ok(look_up(session, &self.inner.sql.job, ids, |_| Ok(())).await?.found.into_keys().collect())
+    }
+}
+
+/// Runs `of_one`, a statement whose $1 is an id, for all `ids`.
+async fn look_up<T>(
+    session: &Session,
+    of_one: &str,
+    ids: &[String],
+    read: impl Fn(&Row) -> Result<T, Error>,
+) -> Result<ById<T>, Error> {
+    let sql = format!(
+        "select found.*, wanted.pgwake_n from unnest($1::text[]) with ordinality wanted(pgwake_id, pgwake_n)\n\
+         cross join lateral (\n{}\n) found",
+        replace_first_parameter(of_one, "wanted.pgwake_id")
+    );
+    let mut all = ById { found: HashMap::new(), malformed: HashSet::new() };
+    let mut unreadable: HashSet<Form> = HashSet::new();
+    let indexes: Vec<usize> = (0..ids.len()).collect();
+    let mut left: Vec<&[usize]> = indexes.chunks(AT_ONCE).collect();
+    while let Some(batch) = left.pop() {
+        let is_unreadable = |at: &usize| Form::of(&ids[*at]).is_some_and(|form| unreadable.contains(&form));
+        let (hopeless, asked): (Vec<usize>, Vec<usize>) = batch.iter().copied().partition(is_unreadable);
+        all.malformed.extend(hopeless);
+        if asked.is_empty() {
+            continue;
+        }
+        let wanted: Vec<&str> = asked.iter().map(|at| ids[*at].as_str()).collect();
+        match session.query_patiently(&sql, &[(&wanted, Type::TEXT_ARRAY)]).await {
+            Ok(rows) => {
+                for row in rows {
+                    let number: i64 = row.field(row.len() - 1)?;
+                    all.found.insert(asked[number as usize - 1], read(&row)?);
+                }
+            }
+            Err(e) if !e.is_about_a_row() => return Err(e),
+            // One malformed id fails the statement, so bisect the batch to find it.
+            Err(_) if asked.len() > 1 => {
+                let (first, second) = batch.split_at(batch.len() / 2);
+                left.extend([second, first]);
+            }
+            Err(e) => {
+                all.malformed.insert(asked[0]);
+                unreadable.extend(Form::of(wanted[0]).filter(|_| e.sqlstate() == Some(INVALID_TEXT)));
+            }
+        }
+    }
+    Ok(all)
+}
+
+pub(super) fn read_shown_job(row: &Row, state: Option<JobState>) -> Result<ShownJob, Error> {
+    let id = row.text(0)?.as_deref().map(shown_id).unwrap_or_default();
+    Ok(ShownJob { id, place: row.field(1)?, version: row.field(2)?, state })
+}

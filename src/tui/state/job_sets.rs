@@ -1,0 +1,170 @@
+//! The jobs that a key is about: those of the selected row, of the top problem, or of the whole list.
+
+use super::listing::lists::List;
+use super::{App, Screen};
+use crate::diagnosis::{Culprit, Problem};
+use crate::model::{JobAction, JobMatch, JobRow, JobState, Which};
+
+/// The error is a notice for the footer.
+pub(super) type Chosen = Result<Which, String>;
+
+fn all(only: JobMatch) -> Chosen {
+    Ok(Which::All(only))
+}
+
+impl App {
+    /// Whether the selected row has jobs that this action is likely to be meant for.
+    pub(crate) fn row_has(&self, action: JobAction) -> bool {
+        match self.list() {
+            _ if self.screen == Screen::WakeUps => false,
+            List::Jobs => self.selected_job().is_some_and(|job| action.applies_to(job.state)),
+            List::Leases => action == JobAction::Release && self.selected_lease().is_some(),
+            List::Workers => {
+                let holder = self.selected_worker().and_then(|line| self.holder_named(&line.name));
+                action == JobAction::Release && holder.is_some_and(|holder| holder.held > 0)
+            }
+            List::Causes => self.selected_cause().is_some_and(|cause| match action {
+                JobAction::Retry => true,
+                JobAction::GiveUp | JobAction::RunNow => cause.all_jobs() > cause.jobs,
+                JobAction::Release => false,
+            }),
+            List::Types => self.selected_type().is_some_and(|line| {
+                let [ready, scheduled, _, failed, ..] =
+                    line.jobs.map(|jobs| jobs.is_some_and(|jobs| jobs > 0));
+                match action {
+                    JobAction::Release => self.has_stuck_job(&line.job_type),
+                    JobAction::Retry => failed,
+                    JobAction::GiveUp => ready || scheduled,
+                    JobAction::RunNow => scheduled,
+                }
+            }),
+            List::Problems => self.problem_for(action).is_some(),
+            List::Sessions | List::Events | List::Queues | List::Tiles => false,
+        }
+    }
+}
+
+pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
+    if app.list() == List::Problems || app.goes_to_top_problem(action) {
+        return of_problem(app, action);
+    }
+    let selection = &app.table(app.list()).selection;
+    let Some(id) = selection.key().map(|key| key.id.clone()) else {
+        let why = if selection.is_gone() {
+            "the selected row is gone; select another"
+        } else {
+            "no job is selected"
+        };
+        return Err(why.to_owned());
+    };
+    let is_release = action == JobAction::Release;
+    match app.list() {
+        List::Workers => all(JobMatch { workers: Some(vec![id]), live: is_release, ..JobMatch::default() }),
+        List::Causes => all(of_cause(id, action)),
+        List::Types => {
+            let name = app.selected_type().map(|line| line.job_type.clone()).unwrap_or_default();
+            let mut only = JobMatch { job_type: Some(id), live: is_release, ..JobMatch::default() };
+            // Its other running jobs may be fine.
+            if is_release && app.has_stuck_job(&name) {
+                let stuck = app.leases_worst_first().filter(|lease| app.lease_mark(lease).is_some());
+                only.ids = Some(stuck.map(|lease| lease.id.clone()).collect());
+            }
+            all(JobMatch { type_title: name, ..only })
+        }
+        List::Leases => one_job(action, id, Some(JobState::Running)),
+        List::Jobs => one_job(action, id, app.selected_job().and_then(|job| job.state)),
+        _ => Err("no job is selected".to_owned()),
+    }
+}
+
+/// `state` is the job's last known state.
+pub(super) fn one_job(action: JobAction, id: String, state: Option<JobState>) -> Chosen {
+    action.refusal(state).map_or(Ok(Which::Job(id)), Err)
+}
+
+/// A retry tries a few jobs first, and the rest only if those succeed.
+fn of_cause(cause: String, action: JobAction) -> JobMatch {
+    let (careful, live) = (action == JobAction::Retry, action == JobAction::Release);
+    JobMatch { cause: Some(cause), careful, live, ..JobMatch::default() }
+}
+
+fn of_problem(app: &App, action: JobAction) -> Chosen {
+    if action == JobAction::Release && app.frozen.is_some() {
+        return Err("other workers may run these jobs by now; return to the present first".to_owned());
+    }
+    let row = app.problem_for(action).or(app.selected_problem());
+    let only = row.and_then(|row| jobs_of(row, action));
+    only.map(Which::All).ok_or_else(|| format!("the selected problem has no jobs to {}", action.word()))
+}
+
+fn jobs_of(row: &Problem, action: JobAction) -> Option<JobMatch> {
+    match action {
+        JobAction::Release => Some(row.summary.stuck.as_ref()?.to_match()),
+        JobAction::Retry => row.summary.failed.clone(),
+        // A problem that blames no type is about the whole queue. The preview lists the types.
+        JobAction::GiveUp | JobAction::RunNow => Some(blamed_jobs(row).unwrap_or_default()),
+    }
+}
+
+/// The waiting jobs that a problem blames.
+pub(super) fn blamed_jobs(row: &Problem) -> Option<JobMatch> {
+    if let Some(failed) = &row.summary.failed {
+        return Some(JobMatch { careful: false, older_than_s: None, ..failed.clone() });
+    }
+    row.summary.culprits.iter().find_map(|culprit| match culprit {
+        Culprit::Type(name) | Culprit::Failures { job_type: Some(name), .. } => {
+            Some(JobMatch { job_type: Some(name.clone()), type_title: name.clone(), ..JobMatch::default() })
+        }
+        _ => None,
+    })
+}
+
+/// All jobs that the list stands for. A filter narrows that to what the person sees.
+pub(super) fn of_list(app: &App, action: JobAction) -> Chosen {
+    let Some(view) = app.jobs.as_ref().filter(|_| app.list() == List::Jobs) else {
+        let workers = filtered_workers(app);
+        if workers.as_ref().is_some_and(Vec::is_empty) {
+            return Err("the filtered list has no lease to release".to_owned());
+        }
+        return all(JobMatch { workers, ..JobMatch::default() });
+    };
+    let query = &view.query;
+    let mut only = match &query.cause {
+        Some(cause) => JobMatch { live: false, ..of_cause(cause.clone(), action) },
+        None => {
+            let search = query.text.clone().or(query.state.map(|state| state.word().to_owned()));
+            JobMatch { search, ..JobMatch::default() }
+        }
+    };
+    if query.key.is_some() {
+        (only.job_type, only.type_title) = (query.key.clone(), view.title.clone());
+    }
+    let filter = &app.table(List::Jobs).filter;
+    let in_error = |job: &&JobRow| {
+        job.error.as_ref().is_some_and(|e| e.to_lowercase().contains(&filter.to_lowercase()))
+    };
+    if !filter.is_empty() && app.jobs().iter().all(in_error) {
+        only.error = Some(filter.clone());
+    } else if !filter.is_empty() {
+        // The server can't match the other columns as the filter does.
+        only.ids = Some(app.jobs().iter().map(|job| job.id.clone()).collect());
+    }
+    all(only)
+}
+
+/// Workers in a filtered list, `None` without a filter. Releasing all expired leases must only affect what the user
+/// sees.
+fn filtered_workers(app: &App) -> Option<Vec<String>> {
+    let is_filtered = !app.table(app.list()).filter.is_empty();
+    let mut names: Vec<String> = match app.screen {
+        Screen::Leases if is_filtered => app.leases().into_iter().map(|l| l.holder.clone()).collect(),
+        Screen::Leases => return app.only_holder.clone().map(|only| vec![only]),
+        _ if is_filtered && app.list() == List::Workers => {
+            app.workers().into_iter().map(|w| w.name.clone()).collect()
+        }
+        _ => return None,
+    };
+    names.sort_unstable();
+    names.dedup();
+    Some(names)
+}

@@ -1,0 +1,93 @@
+//! Giving up jobs of libraries, and the way back.
+
+use super::library_actions::{Fixture, SOLID_JOBS};
+use crate::program::undo;
+use crate::support::one_sample::figures;
+use crate::support::queue::ask;
+
+async fn list(f: &Fixture, column: &str, table: &str) -> String {
+    let sql = format!("select string_agg(({column})::text, ' ' order by {column}) from {table}");
+    ask(&f.client, &sql).await.unwrap_or_default()
+}
+
+fn waiting(f: &Fixture) -> u64 {
+    let queue = figures(&f.db);
+    queue["ready"]["value"].as_u64().unwrap() + queue["scheduled"]["value"].as_u64().unwrap()
+}
+
+#[tokio::test]
+async fn given_up_jobs_come_back_by_the_printed_command_and_not_by_retrying_all() {
+    for library in ["river", "solid-queue", "oban", "laravel", "delayed-job"] {
+        let f = Fixture::of(library, "").await;
+        f.pgwake("job retry --all --yes");
+        let before = waiting(&f);
+        let said = f.act("give-up --all");
+        assert_eq!(waiting(&f), 0, "{library}: {said}");
+        f.pgwake("job retry --all --yes");
+        assert_eq!(waiting(&f), 0, "{library}");
+        let undone = undo(&said);
+        assert_eq!((undone.code, waiting(&f)), (0, before), "{library}: {undone:?}");
+    }
+}
+
+#[tokio::test]
+async fn pgmq_archives_messages_and_says_that_there_is_no_way_back() {
+    let f = Fixture::of("pgmq", "pgmq.q_orders").await;
+    assert!(f.act("give-up --all --dry-run").contains("pgwake can't undo this"));
+    assert!(!f.act("give-up --all").contains("to undo this"));
+    assert_eq!(list(&f, "msg_id", "pgmq.q_orders").await, "10 11");
+    f.refuses("give-up 10", "--live").await;
+    f.act("give-up 10 --live");
+    assert_eq!(list(&f, "(message ->> 'order')::int", "pgmq.a_orders").await, "1 2 3 4 5 6 7 8 9 10 12 13");
+}
+
+#[tokio::test]
+async fn laravel_jobs_of_batches_and_chains_stay() {
+    let f = Fixture::of("laravel", "jobs").await;
+    for (id, command) in [
+        (1, r#"s:7:"batchId";s:2:"b1";"#),
+        (2, r#"s:7:"chained";a:1:{i:0;s:1:"x";}"#),
+        (3, r#"s:7:"batchId";N;s:7:"chained";a:0:{}"#),
+    ] {
+        let data = format!("json_build_object('command', '{command}'::text)");
+        f.run(&format!("update jobs set payload = rtrim(payload, '}}') || ',\"data\":' || {data} || '}}' where id = {id}")).await;
+    }
+    f.refuses("give-up 1", "batch").await;
+    f.refuses("give-up 2", "chain").await;
+    f.refuses("give-up 10 --live", "stop the workers").await;
+    let preview = f.act("give-up 3 --dry-run");
+    assert!(preview.contains("cache") && preview.contains("queue:retry all"), "{preview}");
+    f.pgwake("job give-up --all --yes");
+    assert_eq!(list(&f, "id", "jobs").await, "1 2 10 11");
+}
+
+#[tokio::test]
+async fn a_solid_queue_job_passes_its_slot_to_the_next_blocked_job_or_gives_it_back() {
+    let f = Fixture::of("solid-queue", SOLID_JOBS).await;
+    f.run(
+        "create table solid_queue_semaphores (id bigserial primary key, key varchar not null unique,
+           value int not null, expires_at timestamp not null, created_at timestamp not null, updated_at timestamp not null);
+         update solid_queue_jobs set concurrency_key = 'one' where id in (1, 2, 3);
+         insert into solid_queue_semaphores (key, value, expires_at, created_at, updated_at)
+         select 'one', 0, created_at + interval '1 hour', created_at, created_at from solid_queue_jobs where id = 1;
+         with blocked as (delete from solid_queue_ready_executions where job_id in (2, 3) returning *)
+         insert into solid_queue_blocked_executions (job_id, queue_name, concurrency_key, expires_at, created_at)
+         select job_id, queue_name, 'one', created_at + interval '1 hour', created_at from blocked",
+    )
+    .await;
+    for (id, ready, blocked, free) in [(1, "2 4 5", "3", "0"), (3, "2 4 5", "", "0"), (2, "4 5", "", "1")] {
+        f.act(&format!("give-up {id}"));
+        assert_eq!(list(&f, "job_id", "solid_queue_ready_executions").await, ready);
+        assert_eq!(list(&f, "job_id", "solid_queue_blocked_executions").await, blocked);
+        assert_eq!(list(&f, "value", "solid_queue_semaphores").await, free);
+    }
+    assert_eq!(list(&f, "job_id", "solid_queue_failed_executions").await, "1 2 3 12 13 14");
+}
+
+#[tokio::test]
+async fn solid_queue_jobs_that_run_or_belong_to_a_batch_stay() {
+    let f = Fixture::of("solid-queue", SOLID_JOBS).await;
+    f.run("alter table solid_queue_jobs add batch_id bigint; update solid_queue_jobs set batch_id = 1 where id = 1").await;
+    f.refuses("give-up 1", "SolidQueue::Job#discard").await;
+    f.refuses("give-up 10 --live", "kill its worker process").await;
+}
