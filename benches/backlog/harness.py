@@ -1,4 +1,4 @@
-"""What both benchmarks need: a server with several databases, dashboards in tmux, and a table of results."""
+"""What the benchmarks need: a server with several databases, dashboards in tmux, and a table of results."""
 
 import re
 import subprocess

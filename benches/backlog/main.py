@@ -1,4 +1,4 @@
-"""The command line of both benchmarks."""
+"""The command line of the benchmarks."""
 
 import argparse
 import shutil
@@ -6,8 +6,10 @@ import signal
 import sys
 from pathlib import Path
 
+import busy
 import cost
 import drain
+import give_up
 from install import build_pgwake
 from processes import BrokenRun
 
@@ -30,12 +32,16 @@ def parse_options() -> argparse.Namespace:
     commands = parser.add_subparsers(dest="benchmark", required=True)
 
     def add_command(name: str, about: str, names: list[str], jobs: int, seconds: int) -> argparse.ArgumentParser:
+        """A benchmark doesn't get the options whose defaults are empty or 0."""
         command = commands.add_parser(name, help=about, description=about)
         add = command.add_argument
         add("--program", type=program_path, action="append", metavar="PATH", help="repeatable (default: a new build)")
-        add("--jobs", type=positive, default=jobs, metavar="N", help=f"rows in the largest table (default: {jobs:,})")
-        add("--only", choices=names, action="append", help="repeatable (default: all)")
-        add("--seconds", type=positive, default=seconds, metavar="S", help=f"time to measure (default: {seconds})")
+        if jobs:
+            add("--jobs", type=positive, default=jobs, metavar="N", help=f"rows in the largest table (default: {jobs:,})")
+        if names:
+            add("--only", choices=names, action="append", help="repeatable (default: all)")
+        if seconds:
+            add("--seconds", type=positive, default=seconds, metavar="S", help=f"time to measure (default: {seconds})")
         return command
 
     libraries = [backlog.library.name for backlog in drain.BACKLOGS]
@@ -43,6 +49,8 @@ def parse_options() -> argparse.Namespace:
     add("--side-by-side", action="store_true", help="run all libraries at the same time, on one server")
     add("--patience", type=positive, default=90, metavar="S", help="time to notice that workers stopped (default: 90)")
     add_command("cost", "Measure what an open dashboard costs the server.", cost.NAMES, 10_000_000, 60)
+    add_command("give-up", "Time giving up a flood.", [flood.library.name for flood in give_up.FLOODS], 50_000, 0)
+    add_command("busy", "Compare the dashboard's processor time with pg_activity's.", [], 0, 60)
     return parser.parse_args()
 
 
@@ -51,7 +59,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     options.program = options.program or [build_pgwake()]
     try:
-        return drain.run(options) if options.benchmark == "drain" else cost.run(options)
+        return {"drain": drain.run, "cost": cost.run, "give-up": give_up.run, "busy": busy.run}[options.benchmark](options)
     except BrokenRun as error:
         sys.exit(f"run.sh: {error}")
     except KeyboardInterrupt:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures pgwake on large backlogs: whether the dashboard agrees with SQL (drain), and what it costs the server (cost).
+# Measures pgwake on large backlogs and busy queues: drain, cost, give-up and busy.
 # `run.sh --help` lists the options. The README here explains the method.
 set -euo pipefail
 
