@@ -1,6 +1,5 @@
 """What does the dashboard itself cost on a busy queue, beside pg_activity?"""
 
-import os
 import random
 import shutil
 import time
@@ -11,7 +10,6 @@ from drain import install, wait_for_start
 from harness import WATCHER, Cluster, Dashboard, print_table
 from libraries import GRAPHILE
 from processes import APPLICATION, BrokenRun, Process
-from server import ticks
 from workload import Job, Worker
 
 JOBS_PER_SECOND = 20
@@ -26,8 +24,10 @@ def produce(producer: Process, seconds: float) -> None:
         producer.send(GRAPHILE.producer_line(Job(random.choice(("mail", "invoice")), id=n)))
 
 
-def own_ticks(screen: Dashboard) -> int:
-    return ticks(int(screen.ask_tmux("display-message", "-p", "#{pane_pid}")), 13, 15)
+def own_seconds(screen: Dashboard) -> float:
+    """The ticks of /proc/PID/stat are too coarse for these programs."""
+    threads = Path("/proc", screen.ask_tmux("display-message", "-p", "#{pane_pid}").strip(), "task")
+    return sum(int(file.read_text().split()[0]) for file in threads.glob("*/schedstat")) / 1e9
 
 
 def run(options: Namespace) -> int:
@@ -44,15 +44,15 @@ def run(options: Namespace) -> int:
         peer = Dashboard(cluster, database, Path(pg_activity))
         ours = [Dashboard(cluster, database, program, f"--trust={APPLICATION}") for program in options.program]
         produce(producer, WARM_UP_S)
-        before = [own_ticks(screen) for screen in (peer, *ours)]
+        before = [own_seconds(screen) for screen in (peer, *ours)]
         produce(producer, options.seconds)
-        used = [own_ticks(screen) - earlier for screen, earlier in zip((peer, *ours), before, strict=True)]
+        used = [own_seconds(screen) - earlier for screen, earlier in zip((peer, *ours), before, strict=True)]
         for screen in ours:
             if "healthy" not in (verdict := screen.read_verdict()):
                 raise BrokenRun(f"the queue isn't healthy: {verdict}")
         rows = []
         for screen, own in zip((peer, *ours), used, strict=True):
-            share = 100 * own / os.sysconf("SC_CLK_TCK") / options.seconds
+            share = 100 * own / options.seconds
             ratio = f"{own / used[0]:.1f}"
             rows.append({"program": str(screen.program), "% of a core": f"{share:.2f}", "times pg_activity": ratio})
         print_table(rows)

@@ -4,6 +4,7 @@ import time
 from argparse import Namespace
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from drain import BACKLOGS, Drain, install
 from harness import Cluster, Database, Row, print_table
@@ -29,10 +30,11 @@ STEPS = (
 
 def time_command(database: Database, command: list[str], ids: Path) -> float:
     began = time.monotonic()
-    with ids.open() as piped:
-        process = database.start("pgwake", command, stdin=piped)
-    if process.popen.wait() != 0:
-        raise process.failure("failed")
+    # pgwake writes its audit file only into a folder of its own user.
+    with ids.open() as piped, TemporaryDirectory() as state:
+        process = database.start("pgwake", command, variables={"XDG_STATE_HOME": state}, stdin=piped)
+        if process.popen.wait() != 0:
+            raise process.failure("failed")
     return time.monotonic() - began
 
 

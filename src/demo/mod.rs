@@ -226,7 +226,7 @@ fn worker_settings(fallback: Duration) -> config::WorkerSettings {
         // More jobs than a worker handles per budget window, so that the demo doesn't stall on a slow machine.
         budget: Some(600),
         // Short, so that a broken job uses up its attempts while people watch.
-        backoff: Duration::from_millis(300),
+        backoff: Duration::from_secs(1),
         grace: Duration::from_secs(3),
         ..config::WorkerSettings::default()
     }

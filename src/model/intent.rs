@@ -14,7 +14,10 @@ pub enum Intent {
     /// Stop an operation on many jobs after the current batch.
     Stop,
     /// Count the jobs by type and by cause at once, because an action has changed them.
-    Recount,
+    Recount {
+        /// The queue in which it changed so many jobs that earlier counts and rates no longer hold.
+        outdated: Option<String>,
+    },
     /// Start the dashboard's own worker on these queues.
     StartWorker {
         queues: Vec<String>,

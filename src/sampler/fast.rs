@@ -180,11 +180,12 @@ pub(super) async fn run_pass(
         if !are_known[i] {
             history.keep_lists(&answers, pass.first_leases, clock.now);
         }
-        let is_rewound = change.queues.contains(&i);
+        let is_outdated = pass.surveys.take_outdated(queue.name());
+        let is_rewound = is_outdated || change.queues.contains(&i);
         if is_rewound {
             history.estimator.forget_counts();
             history.low_mark = LowMark::default();
-            history.survey = Survey::default();
+            history.survey = if is_outdated { Survey::after_action(clock.now) } else { Survey::default() };
         }
         let last = history.last.as_ref();
         let last_pauses = last.map(|last| last.pauses.clone()).unwrap_or_default();

@@ -135,7 +135,12 @@ impl SlowSampler {
                 biased;
                 () = wait_for_stop(&mut stop) => return,
                 ask = asks.recv(), if asking => match ask {
-                    Some(Intent::Recount) => (next, full_at) = (Instant::now(), Instant::now()),
+                    Some(Intent::Recount { outdated }) => {
+                        if let Some(queue) = outdated {
+                            self.census.surveys.mark_outdated(queue);
+                        }
+                        (next, full_at) = (Instant::now(), Instant::now());
+                    }
                     Some(intent) => {
                         if let Some(event) = self.answer(&intent).await {
                             sink.emit(event);

@@ -278,6 +278,7 @@ async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn a_listener_that_does_not_read_stays_until_the_fault_ends() {
     let holds = "select count(*) from pg_stat_activity where application_name = 'deaf-listener' and wait_event = 'ClientWrite'";
     blocks_until_chosen_again(Fault::DeafListener, "doesn't read", holds).await;
@@ -293,6 +294,7 @@ async fn a_commit_waiting_for_a_standby_blocks_producers_until_the_fault_ends() 
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn locked_due_jobs_keep_waiting_until_the_fault_ends() {
     let holds = "select case when count(*) >= 200 then 1 else 0 end from pgwake.jobs where status = 'ready' and run_at <= now()";
     blocks_until_chosen_again(Fault::LockRows, "waiting jobs locked", holds).await;

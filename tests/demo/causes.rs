@@ -187,6 +187,7 @@ const WARNING: i32 = 1;
 const CRITICAL: i32 = 2;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "weekly"]
 async fn every_worker_was_killed() {
     let (demo, mut queue) = Watched::demo().await;
     let (client, reported) =
@@ -251,6 +252,7 @@ async fn a_foreign_listener_has_a_long_transaction() {
 
 /// Its last statement isn't LISTEN, so it's only a long transaction that may be a listener.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "weekly"]
 async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
     let (_demo, mut queue) = Watched::demo().await;
     queue.shorten(|settings| settings.thresholds.long_transaction_s = 3.0).await;
@@ -308,6 +310,7 @@ async fn a_listener_does_not_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "weekly"]
 async fn a_commit_waits_for_a_standby() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::HoldCommit).await.unwrap();

@@ -108,6 +108,7 @@ async fn late_commit_catches_a_worker_that_scans_before_it_listens() {
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn late_commit_catches_a_worker_that_only_looks_at_later_jobs() {
     let wrong = Twin::with(Flaw::OnlyLaterJobs);
     breaks("late-commit", &wrong, "committed after a later job was claimed should be done").await;
@@ -201,6 +202,7 @@ async fn listener_holds_queue_catches_a_worker_that_listens_in_a_transaction() {
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn worker_stopped_catches_a_worker_that_exits_with_jobs_still_leased() {
     let report = run("worker-stopped", &Tested, patience()).await;
     assert!(report.held(), "{report:?}");

@@ -192,6 +192,7 @@ async fn lives_with(
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn attempt_counts_at_the_smallint_limits_do_not_block_the_queue() {
     lives_with("smallint", "token", "claims", ends(i16::MIN.into(), i16::MAX.into())).await;
 }
@@ -202,6 +203,7 @@ async fn attempt_counts_at_the_integer_limits_do_not_block_the_queue() {
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn attempt_counts_at_the_bigint_limits_do_not_block_the_queue() {
     lives_with("bigint", "holder-attempts", "claims", ends(i64::MIN.into(), i64::MAX.into())).await;
 }
@@ -218,6 +220,7 @@ async fn huge_numeric_attempt_counts_do_not_block_the_queue() {
 }
 
 #[tokio::test]
+#[ignore = "weekly"]
 async fn attempt_counts_of_a_domain_type_do_not_block_the_queue() {
     let shop_ends = ends(i16::MIN.into(), i16::MAX.into());
     lives_with("shop.tries", "token", "claims", shop_ends).await;

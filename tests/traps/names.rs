@@ -69,6 +69,7 @@ async fn no_screen_calls_a_function_or_operator_in_public() {
 
 /// mallory owns the database and picks its settings: `public` comes before pg_catalog, and backslashes escape quotes.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "weekly"]
 async fn objects_in_public_cannot_shadow_built_in_ones() {
     let db = scene::her_database().await;
     let mut findings = Findings::default();

@@ -13,7 +13,7 @@ use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::demo::Demo;
 use crate::model::{
-    ActionEvent, DrainEvent, Ended, Event, Intent, Sink, TableEvent, TableIntent, WorkerEvent,
+    ActionEvent, DrainEvent, Ended, Event, Intent, Operation, Sink, TableEvent, TableIntent, WorkerEvent,
 };
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
@@ -143,10 +143,10 @@ impl IntentRunner {
                 };
                 let Some(intent) = intent else { break };
                 let operate = async |intent| {
-                    let changes = matches!(intent, Intent::Run(_));
+                    let recount = recount_after(&intent);
                     operate(&mut operator, &last_action, &worker, intent).await;
-                    if changes {
-                        let _ = recounts.try_send(Intent::Recount);
+                    if let Some(recount) = recount {
+                        let _ = recounts.try_send(recount);
                     }
                 };
                 in_turn(intent, &mut next_action, operate).await;
@@ -171,6 +171,17 @@ impl IntentRunner {
         let _ = AssertUnwindSafe(work).catch_unwind().await;
         worker.stop().await;
     }
+}
+
+/// What the sampler has to read again once this intent was carried out.
+fn recount_after(intent: &Intent) -> Option<Intent> {
+    const MANY_JOBS: usize = 100;
+    let Intent::Run(preview) = intent else { return None };
+    let outdated = match &preview.operation {
+        Operation::Jobs { queue, .. } if preview.jobs.len() >= MANY_JOBS => Some(queue.clone()),
+        _ => None,
+    };
+    Some(Intent::Recount { outdated })
 }
 
 impl EmbeddedWorker {

@@ -32,13 +32,22 @@ pub(super) struct Finished {
     /// Oldest first.
     totals: VecDeque<Totals>,
     began: Option<DateTime<Utc>>,
+    /// When an action ended. The rows that it moved to another table are no finished jobs.
+    acted_at: Option<DateTime<Utc>>,
     pub last_finish: Option<DateTime<Utc>>,
     pub last_change: Option<DateTime<Utc>>,
 }
 
 impl Finished {
+    pub(super) fn after_action(at: DateTime<Utc>) -> Self {
+        Self { acted_at: Some(at), ..Self::default() }
+    }
+
     /// Jobs per second. `swept_since` says since when the sweep has read every page.
     pub(super) fn update(&mut self, now: Totals, swept_since: Option<DateTime<Utc>>) -> Reading<f64> {
+        if now.deleted.is_some() && self.acted_at.is_some_and(|at| now.at - at <= COUNTER_LAG) {
+            self.totals.clear();
+        }
         let last = self.totals.back().copied().unwrap_or(now);
         if now.seen < last.seen || now.changed < last.changed || now.at < last.at {
             *self = Self::default();
@@ -111,6 +120,19 @@ mod tests {
         assert_eq!(rates[10], None);
         assert_eq!(rates[40], Some(50.0));
         assert_eq!(rates[51], Some(0.0));
+    }
+
+    #[test]
+    fn rows_that_an_action_deleted_are_no_finished_jobs_although_they_are_counted_late() {
+        let mut finished = Finished::after_action(DateTime::UNIX_EPOCH);
+        let mut rates = Vec::new();
+        for second in 0..=30 {
+            let deleted = second + if second >= 10 { 5_000 } else { 0 };
+            rates.extend(
+                finished.update(totals(second, 0, Some(deleted), deleted), None).current().copied(),
+            );
+        }
+        assert_eq!(rates, [1.0; 9]);
     }
 
     #[test]

@@ -61,6 +61,10 @@ pub(in crate::sampler) struct Survey {
 }
 
 impl Survey {
+    pub(in crate::sampler) fn after_action(at: DateTime<Utc>) -> Self {
+        Self { finished: Finished::after_action(at), ..Self::default() }
+    }
+
     /// The queue whose statements the next pass runs. Leases without an index are read after the pages.
     pub(in crate::sampler) fn queue_to_ask(&self, opened: &Queue, avoids_indexes: bool) -> Queue {
         if self.planned_for.as_ref().is_none_or(|(queue, _)| !queue.is_copy_of(opened)) {

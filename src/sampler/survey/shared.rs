@@ -1,6 +1,6 @@
 //! What the surveys of one database share: their allowance, and their results, which the slow pass reads.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -45,6 +45,7 @@ pub(super) struct Published {
 struct Shared {
     allowance: Allowance,
     queues: HashMap<String, Arc<Published>>,
+    outdated: HashSet<String>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -77,6 +78,15 @@ impl Surveys {
 
     pub(in crate::sampler) fn forget_queues(&self) {
         self.0.lock().queues.clear();
+    }
+
+    /// Makes the next pass start this queue's counts and rates anew, because an action has changed many of its jobs.
+    pub(in crate::sampler) fn mark_outdated(&self, queue: String) {
+        self.0.lock().outdated.insert(queue);
+    }
+
+    pub(in crate::sampler) fn take_outdated(&self, queue: &str) -> bool {
+        self.0.lock().outdated.remove(queue)
     }
 
     pub(super) fn published(&self, queue: &str) -> Option<Arc<Published>> {

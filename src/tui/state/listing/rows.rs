@@ -115,7 +115,7 @@ impl Row for Lease {
 
 impl Row for WorkerLine {
     const COLUMNS: &'static [Column<Self>] = &[
-        growing("worker", 13, 24, 0).fitting(|w: &Self| &w.title).by(|w| text(&w.name)),
+        growing("worker", 11, 24, 0).fitting(|w: &Self| &w.title).by(|w| text(&w.name)),
         growing("state", 9, 12, 0).by(|w| time(w.row.as_ref()?.seen_at)),
         Column { most: 6, ..fixed("held", 4, true, 0) }
             .by(|w| number(w.holder.as_ref().map_or(0.0, |h| h.held as f64))),
