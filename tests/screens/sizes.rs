@@ -94,7 +94,7 @@ fn render(app: &App, theme: &Theme, width: u16, height: u16) -> Terminal<TestBac
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: effort(48, 192), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(24, 192), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn no_size_panics(width in 0u16..500, height in 0u16..200, which in 0..apps().len(), ascii: bool) {

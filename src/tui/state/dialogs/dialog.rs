@@ -35,6 +35,7 @@ impl JobView {
 }
 
 #[derive(Clone, Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "only one is open, and programs match on its fields")]
 pub enum Dialog {
     Help {
         top: usize,
