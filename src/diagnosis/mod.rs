@@ -38,4 +38,4 @@ pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 pub type Tracker = Watch;
 pub(crate) use findings::OF_FAILURES;
 pub(crate) use state::totals::RECENT_S as TOTALS_RECENT_S;
-pub(crate) use views::said::Said;
+pub(crate) use views::shown_facts::ShownFacts;

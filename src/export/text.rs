@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use super::log::reconnect_text;
 use super::status_figures::{Kind, STATUS_FIGURES};
 use crate::diagnosis::headline::Diagnosis;
-use crate::diagnosis::{FINDINGS, Facts, Said, Since, Tracker, Verdict, is_server_wide};
+use crate::diagnosis::{FINDINGS, Facts, ShownFacts, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, WorkerRow};
 use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate};
 
@@ -146,11 +146,12 @@ fn list_clients(out: &mut String, s: &Sample) {
     }
 }
 
-/// Lists what the verdict leaves to say about the problems, and the checks that couldn't run. Server-wide problems are listed under the first queue. Each
+/// Lists what the verdict leaves to say about the problems, and the checks that couldn't run.
+/// Server-wide problems are listed under the first queue. Each
 /// "can't check" reason appears once, because all figures of an unreadable table share the same reason.
 fn list_findings(out: &mut String, facts: Facts<'_>, verdict: &Diagnosis, is_first: bool) {
     let mut reasons = BTreeSet::new();
-    let mut said = Said::of(&verdict.detail);
+    let mut said = ShownFacts::of(&verdict.detail);
     for finding in FINDINGS.iter().filter(|f| is_first || !is_server_wide(f)) {
         let judged = finding.judge(facts);
         let _ = match &judged.verdict {

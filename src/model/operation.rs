@@ -91,7 +91,10 @@ text_enum! {
 
 /// An action that a person has asked for.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "one exists for each key press, and programs match on its fields")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "one exists for each key press, and programs match on its fields"
+)]
 pub enum Operation {
     Jobs {
         queue: String,

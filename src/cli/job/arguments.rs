@@ -51,7 +51,8 @@ pub struct OperationArgs {
     /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
     #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
     pub older_than: Option<Duration>,
-    /// Also release leases that haven't expired, or give up running jobs by their ids. This stops no worker, so a released job may run twice.
+    /// Also release leases that haven't expired, or give up running jobs by their ids.
+    /// This stops no worker, so a released job may run twice.
     #[arg(long)]
     pub live: bool,
     /// Print what would be done, and change nothing.

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::said::Said;
+use super::shown_facts::ShownFacts;
 use crate::diagnosis::Tracker;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::health::Answer;
@@ -43,7 +43,7 @@ const REPORTS: &str = "workers' reports";
 #[derive(Default)]
 pub(in crate::diagnosis) struct Problems {
     /// About the queue that is being checked.
-    said: Said,
+    said: ShownFacts,
     pub all: Vec<(Level, String)>,
     /// Suspicions that are too young for an alarm, and ignored findings. An OK line names them.
     pub pending: Vec<String>,
@@ -109,7 +109,7 @@ pub(in crate::diagnosis) fn find_problems(
             0 => with_server || !is_of_all_databases(finding),
             _ => !is_server_wide(finding),
         };
-        problems.said = Said::default();
+        problems.said = ShownFacts::default();
         check_findings(sample, &is_new, tracker, ranges, &mut problems);
         for figure in FIGURES.iter().chain([&UNATTENDED]) {
             let known = problems.all.len();
@@ -181,7 +181,7 @@ fn check_findings(
     }
     let counts = |finding: &Finding| is_wanted(finding) && !is_replaced(finding, facts, ranges);
     let found = problems_among(facts, &QueueAlerts::default(), counts);
-    let mut said_if_pending = Said::default();
+    let mut said_if_pending = ShownFacts::default();
     for (place, (finding, judged)) in found.iter().enumerate() {
         if judged.is_pending() {
             // It's only printed if there's no other problem.
@@ -217,7 +217,7 @@ fn check_findings(
     }
 }
 
-fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut Said) -> String {
+fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut ShownFacts) -> String {
     said.line(&format!("{}: {}", sample.queue, finding.title_for(judged)), ", ", &judged.detail)
 }
 

@@ -5,5 +5,5 @@ pub mod check;
 pub(crate) mod queue_row;
 mod quieting;
 pub mod runbook;
-pub(crate) mod said;
+pub(crate) mod shown_facts;
 pub mod why_job_waits;

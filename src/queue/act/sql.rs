@@ -174,8 +174,10 @@ impl LibraryBuilder<'_> {
             _ => String::new(),
         };
         let columns = format!(
-            "t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, ({holder})::text as pgwake_holder,\n         \
-             {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
+            "t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, \
+             ({holder})::text as pgwake_holder,\n         \
+             {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, \
+             {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
              {rules}",
             id = self.id(),
             token = self.token(),

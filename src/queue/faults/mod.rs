@@ -152,7 +152,8 @@ pub(crate) async fn release_all_jobs(session: &Session) -> Result<(), Error> {
 pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
     let (sign, is_there) = if back { ("-", ">") } else { ("+", "<") };
     let sql = format!(
-        "update pgwake.jobs set run_at = greatest(run_at {sign} interval '1 day', now()), locked_until = locked_until {sign} interval '1 day'
+        "update pgwake.jobs set run_at = greatest(run_at {sign} interval '1 day', now()),
+                                locked_until = locked_until {sign} interval '1 day'
          where status in ('ready', 'running') and coalesce(locked_until, run_at) {is_there} now() + interval '12 hours'"
     );
     session.query(&sql, &[]).await.map(drop)

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::page::{Page, without_error};
 use crate::config::keys::Action;
-use crate::diagnosis::{Problem, Said, Step, StuckJobs};
+use crate::diagnosis::{Problem, ShownFacts, Step, StuckJobs};
 use crate::model::{Holder, JobAction};
 use crate::text::{age, counted};
 use crate::tui::Role;
@@ -46,7 +46,7 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         page.heading("Error");
         page.text(whole.unwrap_or(error), Role::Warn);
     }
-    let mut said = Said::of(&summary.evidence);
+    let mut said = ShownFacts::of(&summary.evidence);
     for effect in &row.consequences {
         page.heading(&format!("As a result, {}", effect.summary.title));
         page.text(

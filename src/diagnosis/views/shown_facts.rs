@@ -6,14 +6,14 @@ use std::collections::HashSet;
 const BETWEEN: &str = " · ";
 
 #[derive(Debug, Default)]
-pub(crate) struct Said(HashSet<String>);
+pub(crate) struct ShownFacts(HashSet<String>);
 
-impl Said {
+impl ShownFacts {
     pub(crate) fn of(detail: &str) -> Self {
         Self(detail.split(BETWEEN).map(str::to_owned).collect())
     }
 
-    /// The facts of `detail` that are new. From now on, they count as said.
+    /// The facts of `detail` that are new. From now on, they count as shown.
     pub(crate) fn rest_of(&mut self, detail: &str) -> String {
         let new: Vec<&str> =
             detail.split(BETWEEN).filter(|fact| self.0.insert((*fact).to_owned())).collect();
@@ -26,5 +26,17 @@ impl Said {
             rest if rest.is_empty() => title.to_owned(),
             rest => format!("{title}{separator}{rest}"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_later_line_has_only_its_new_facts() {
+        let mut shown = ShownFacts::of("12 ready · 3/s in");
+        assert_eq!(shown.line("late", ": ", "12 ready · limit 60s"), "late: limit 60s");
+        assert_eq!(shown.line("very late", ": ", "limit 60s · 3/s in"), "very late");
     }
 }
